@@ -56,7 +56,7 @@ func (r *runner) run(ctx context.Context, queue string, d *client.Delivery) erro
 		return err
 	}
 	err = r.execute(ctx, queue, d, output)
-	output.end(err != nil)
+	output.end(ctx, r.hurry, err != nil)
 	if exit, ok := err.(*exec.ExitError); ok { // the error of a stopped command is wrapped
 		if err = withOutput(exit, &output.errorTail); exit.ExitCode() == r.giveUpCode {
 			err = client.GiveUp(err)

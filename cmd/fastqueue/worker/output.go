@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -84,7 +85,7 @@ func (r *runner) newCommandOutput(d *client.Delivery) (*commandOutput, error) {
 	for _, to := range targets {
 		pipe, err := newOutputPipe(to)
 		if err != nil {
-			o.end(false)
+			o.end(context.Background(), nil, false)
 			return nil, err
 		}
 		o.pipes = append(o.pipes, pipe)
@@ -97,13 +98,17 @@ func (r *runner) newCommandOutput(d *client.Delivery) (*commandOutput, error) {
 
 // end waits for the last output of a command that has exited. If only the reason of a failure needs
 // standard error, a blocked log collector delays the job by at most reasonTime.
-func (o *commandOutput) end(hasFailed bool) {
-	for _, pipe := range o.pipes {
-		pipe.end()
+func (o *commandOutput) end(ctx context.Context, hurry <-chan struct{}, hasFailed bool) {
+	for i, pipe := range o.pipes {
+		if i > 0 && o.result != nil { // what a daemon prints later is no part of the result
+			pipe.end(lastOutput)
+		} else {
+			pipe.end(lateOutput)
+		}
 	}
 	for i, pipe := range o.pipes {
 		if i > 0 || o.isRequired {
-			<-pipe.complete
+			pipe.await(ctx, hurry)
 		} else if hasFailed {
 			select {
 			case <-pipe.complete:

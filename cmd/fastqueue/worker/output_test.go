@@ -2,11 +2,13 @@ package worker
 
 import (
 	"bytes"
+	"context"
 	"os/exec"
 	"slices"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 	"unicode/utf8"
 
 	"github.com/fastqueue/fastqueue/client"
@@ -38,7 +40,7 @@ func TestResultIsCompleteAndBounded(t *testing.T) {
 		must(t, err)
 		_, err = pipe.file.Write(make([]byte, size))
 		must(t, err)
-		pipe.end()
+		pipe.end(lastOutput)
 		<-pipe.complete
 		result, err := o.take(nil)
 		fits := size <= client.MaxResultBytes
@@ -68,11 +70,37 @@ func TestOutputOfSlowFilterIsComplete(t *testing.T) {
 	filter := exec.Command("sh", "-c", "for line in 1 2 3 4 5 6 7 8; do echo $line; sleep 0.05; done")
 	filter.Stdout = pipe.file
 	must(t, filter.Start())
-	pipe.end()
+	pipe.end(lateOutput)
 	<-pipe.complete
 	got := text.String()
 	must(t, filter.Wait())
 	if got != "1\n2\n3\n4\n5\n6\n7\n8\n" {
 		t.Errorf("the job gets %q", got)
 	}
+}
+
+// At its time limit, a job has two seconds to return. After that, a command that has succeeded would run again.
+func TestDaemonThatKeepsPrintingDoesNotHoldAnEndedJob(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	lines := 0
+	pipe, err := newOutputPipe(tee{writerFunc(func() {
+		if lines++; lines == 3 {
+			cancel()
+		}
+	})})
+	must(t, err)
+	daemon := exec.Command("sh", "-c", "while echo line; do sleep 0.05; done")
+	daemon.Stdout = pipe.file
+	must(t, daemon.Start())
+	defer func() { _, _ = daemon.Process.Kill(), daemon.Wait() }()
+	pipe.end(time.Hour)
+	pipe.await(ctx, nil) // without the context, it would take that hour
+}
+
+type writerFunc func()
+
+func (f writerFunc) Write(p []byte) (int, error) {
+	f()
+	return len(p), nil
 }

@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -12,9 +13,9 @@ import (
 )
 
 const (
-	// lastOutput is how long to wait for standard output that the job does not need, if children of the command keep it open.
+	// lastOutput is how long to wait for standard output that is not kept, if children of the command keep it open.
 	lastOutput = 100 * time.Millisecond
-	// A child such as a filter can still pass on output of the command. So a pipe is read until it
+	// A child such as a filter can still pass on output of the command. So kept output is read until it
 	// has been silent for quietTime, but no longer than lateOutput.
 	quietTime  = time.Second
 	lateOutput = 10 * time.Second
@@ -27,7 +28,7 @@ const (
 type outputPipe struct {
 	file, reader *os.File      // the command writes to file
 	complete     chan struct{} // closed after end, when all output of the command is copied
-	ended        atomic.Pointer[time.Time]
+	latest       atomic.Pointer[time.Time]
 }
 
 func newOutputPipe(to tee) (*outputPipe, error) {
@@ -49,18 +50,34 @@ func newOutputPipe(to tee) (*outputPipe, error) {
 	return p, nil
 }
 
-// end tells the pipe that its command has exited.
-func (p *outputPipe) end() {
+// end tells the pipe that its command has exited, and for how long its children may add output.
+func (p *outputPipe) end(patience time.Duration) {
 	p.file.Close()
-	p.ended.Store(new(time.Now()))
-	_ = p.reader.SetReadDeadline(time.Now().Add(quietTime)) // it fails if the copy has ended
+	p.latest.Store(new(time.Now().Add(patience)))
+	p.setDeadline()
+}
+
+// await waits until the output is copied. When the job must end, the children get no more time.
+func (p *outputPipe) await(ctx context.Context, hurry <-chan struct{}) {
+	select {
+	case <-p.complete:
+		return
+	case <-ctx.Done():
+	case <-hurry:
+	}
+	p.end(lastOutput)
+	<-p.complete
+}
+
+func (p *outputPipe) setDeadline() {
+	if latest := p.latest.Load(); latest != nil {
+		_ = p.reader.SetReadDeadline(time.Now().Add(min(quietTime, time.Until(*latest)))) // it fails if the copy has ended
+	}
 }
 
 // Read implements io.Reader.
 func (p *outputPipe) Read(b []byte) (int, error) {
-	if ended := p.ended.Load(); ended != nil {
-		_ = p.reader.SetReadDeadline(time.Now().Add(min(quietTime, lateOutput-time.Since(*ended))))
-	}
+	p.setDeadline()
 	return p.reader.Read(b)
 }
 
