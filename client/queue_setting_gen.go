@@ -41,6 +41,7 @@ type QueueDetails struct {
 	Limiter              bool              `json:"limiter"`
 	LimitedBy            string            `json:"limited_by"`
 	Interruptible        bool              `json:"interruptible"`
+	MaxSchedules         int64             `json:"max_schedules"`
 
 	Published    int64        `json:"published,omitzero"`      // messages that a topic has accepted
 	Unheard      int64        `json:"unheard,omitzero"`        // those of them that found no subscriber
@@ -226,6 +227,9 @@ type QueueSettings struct {
 	// handler has exited. Jobs that have registered a compensation or a commit are not interrupted,
 	// and their children only by a stop of their own. Default: false.
 	Interruptible bool `json:"interruptible,omitzero"`
+	// The number of customer schedules that the queue can have. Lowering the limit deletes none.
+	// From 0 to 1,000,000. The value 0 means that the queue takes none. Default: 0.
+	MaxSchedules int64 `json:"max_schedules,omitzero"`
 }
 
 // QueueUpdate changes the settings of a queue. nil means no change.
@@ -354,4 +358,7 @@ type QueueUpdate struct {
 	// handler has exited. Jobs that have registered a compensation or a commit are not interrupted,
 	// and their children only by a stop of their own.
 	Interruptible *bool `json:"interruptible,omitzero"`
+	// The number of customer schedules that the queue can have. Lowering the limit deletes none.
+	// From 0 to 1,000,000. The value 0 means that the queue takes none.
+	MaxSchedules *int64 `json:"max_schedules,omitzero"`
 }

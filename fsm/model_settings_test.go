@@ -39,6 +39,7 @@ var settingValues = map[string][]uint64{
 	"max_finished":             {0, 3, 1, 0},
 	"fresh_attempts":           {0, 1},
 	"interruptible":            {0, 0, 1, 0},
+	"max_schedules":            {3, 100, 0, 1},
 	"delete_when_idle":         {0, 0, 0, 0, uint64(MinIdle.Seconds())},
 	"workflow":                 {1, 0},
 	"edition":                  {2, 1},
@@ -65,7 +66,7 @@ func (s *speaker) settings(t *rapid.T, name string) *fsmpb.QueueSettings {
 		setting.Put(o, int64(one(t, setting.Name, values)))
 	}
 	if s.model.level < 7 {
-		o.Interruptible = 0
+		o.Interruptible, o.MaxSchedules = 0, 0
 	}
 	if oneIn(t, "subscriber", 2) {
 		o.Topics = s.topics(t)
@@ -130,7 +131,7 @@ func (s *speaker) update(t *rapid.T, name string) *fsmpb.UpdateQueue {
 		}
 	}
 	if s.model.level < 7 {
-		u.Interruptible = nil
+		u.Interruptible, u.MaxSchedules = nil, nil
 	}
 	if rarely(t, "dead_letter_queue", max(3, n)) {
 		u.DeadLetterQueue = &o.DeadLetterQueue

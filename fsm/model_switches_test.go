@@ -215,7 +215,7 @@ func (m *model) updateSwitches(q *modelQueue, c *fsmpb.UpdateQueue) {
 		{&next.MaxPerSecond, c.MaxPerSecond}, {&next.MaxMessageBytes, c.MaxMessageBytes},
 		{&next.MaxPerPeriod, c.MaxPerPeriod}, {&next.MaxPerPeriodPerGroup, c.MaxPerPeriodPerGroup},
 		{&next.RatePeriodS, c.RatePeriodS}, {&next.FreshAttempts, c.FreshAttempts}, {&next.Interruptible, c.Interruptible},
-		{&next.WaitTimeS, c.WaitTimeS}, {&next.Workflow, c.Workflow}, {&next.Edition, c.Edition},
+		{&next.WaitTimeS, c.WaitTimeS}, {&next.Workflow, c.Workflow}, {&next.Edition, c.Edition}, {&next.MaxSchedules, c.MaxSchedules},
 	} {
 		if change.from != nil {
 			*change.to = *change.from

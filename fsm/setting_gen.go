@@ -35,6 +35,7 @@ var QueueSettings = []QueueSetting{
 	{Name: "edition", Implied: true, Min: 1, Max: 2, Default: defaultEdition},
 	{Name: "limiter", Fixed: true, Switch: true, Max: 1},
 	{Name: "interruptible", Switch: true, Max: 1},
+	{Name: "max_schedules", Max: 1000000},
 }
 
 // The defaults other than 0. Times are seconds.

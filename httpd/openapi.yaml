@@ -689,6 +689,7 @@ paths:
                 limiter: false
                 limited_by: ""
                 interruptible: false
+                max_schedules: 0
                 # openapi_example: end
                 ready: 1
                 leased: 1
@@ -2920,6 +2921,7 @@ components:
           on_dead: {$ref: '#/components/schemas/OnDead'}
           limited_by: {$ref: '#/components/schemas/LimitedBy'}
           interruptible: {$ref: '#/components/schemas/Interruptible'}
+          max_schedules: {$ref: '#/components/schemas/MaxSchedules'}
         fifo:
           type: boolean
           description: >-
@@ -3206,6 +3208,13 @@ components:
         and the end of the parent then do the same, and a replacement begins only after the old
         handler has exited. Jobs that have registered a compensation or a commit are not
         interrupted, and their children only by a stop of their own. The default is false.
+    MaxSchedules:
+      type: integer
+      minimum: 0
+      maximum: 1000000
+      description: >-
+        The number of customer schedules that the queue can have. Lowering the limit deletes none.
+        From 0 to 1,000,000. The value 0 means that the queue takes none. The default is 0.
         # openapi_requests: end
     History:
       type: object
@@ -3363,7 +3372,7 @@ components:
          max_leased_per_group, max_per_second, max_per_period, max_per_period_per_group,
          rate_period, fifo, deduplication_window, deduplicate_content, deduplicate_per_group,
          keep_finished, max_finished, fresh_attempts, topic, topics, delete_when_idle, tags,
-         sqs_attributes, on_dead, limiter, limited_by, interruptible,
+         sqs_attributes, on_dead, limiter, limited_by, interruptible, max_schedules,
          ready, leased, delayed, dead, finished, waiting, oldest_message_age, created, modified,
          bytes, finished_bytes, stalled, held_back, demand]
       properties:
@@ -3554,6 +3563,11 @@ components:
             call and the end of the parent then do the same, and a replacement begins only after the
             old handler has exited. Jobs that have registered a compensation or a commit are not
             interrupted, and their children only by a stop of their own.
+        max_schedules:
+          type: integer
+          description: >-
+            The number of customer schedules that the queue can have. Lowering the limit deletes
+            none. From 0 to 1,000,000. The value 0 means that the queue takes none.
       # openapi_details: end
         ready: {type: integer, description: Messages that consumers can receive now.}
         leased: {type: integer, description: Messages that a consumer has received but not deleted.}

@@ -15,12 +15,12 @@ func TestSettingsAreStored(t *testing.T) {
 		`"max_message_bytes":1024,"paused":true,"max_leased":8,"max_leased_per_group":9,"max_per_second":10,` +
 		`"max_per_period":15,"max_per_period_per_group":14,"rate_period":86400,"fifo":true,` +
 		`"deduplication_window":11,"deduplicate_content":true,"deduplicate_per_group":true,"keep_finished":12,"max_finished":13,` +
-		`"fresh_attempts":true,"topic":false,"delete_when_idle":0,"workflow":true,"edition":2,"limiter":false,"interruptible":true,"on_dead":"","limited_by":"","tags":{"a":"1","b":""},"sqs_attributes":{"Policy":"{}"}`
+		`"fresh_attempts":true,"topic":false,"delete_when_idle":0,"workflow":true,"edition":2,"limiter":false,"interruptible":true,"max_schedules":16,"on_dead":"","limited_by":"","tags":{"a":"1","b":""},"sqs_attributes":{"Policy":"{}"}`
 	const changed = `"max_attempts":0,"retry_delay":0,"max_retry_delay":0,"dead_letter_queue":"","delay":0,"retention":0,"wait_time":0,` +
 		`"max_message_bytes":1048576,"paused":false,"max_leased":1,"max_leased_per_group":0,"max_per_second":0,` +
 		`"max_per_period":0,"max_per_period_per_group":0,"rate_period":60,"fifo":true,` +
 		`"deduplication_window":0,"deduplicate_content":false,"deduplicate_per_group":false,"keep_finished":0,"max_finished":1000000,` +
-		`"fresh_attempts":false,"topic":false,"delete_when_idle":0,"workflow":false,"edition":2,"limiter":false,"interruptible":false,"on_dead":"","limited_by":"","tags":{"b":"2","c":"3"},"sqs_attributes":{}`
+		`"fresh_attempts":false,"topic":false,"delete_when_idle":0,"workflow":false,"edition":2,"limiter":false,"interruptible":false,"max_schedules":0,"on_dead":"","limited_by":"","tags":{"b":"2","c":"3"},"sqs_attributes":{}`
 	a := newStateAPI(t)
 	a.must("POST", "/v1/queues", `{"name":"q",`+first+`}`)
 	if r := a.must("GET", "/v1/queues/q", ""); !strings.Contains(r.body, first) {

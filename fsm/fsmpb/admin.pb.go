@@ -1509,6 +1509,7 @@ type UpdateQueue struct {
 	LiftPauses           bool                   `protobuf:"varint,33,opt,name=lift_pauses,json=liftPauses,proto3" json:"lift_pauses,omitempty"` // that jobs have asked for
 	Edition              *uint32                `protobuf:"varint,34,opt,name=edition,proto3,oneof" json:"edition,omitempty"`
 	LimitedBy            *string                `protobuf:"bytes,35,opt,name=limited_by,json=limitedBy,proto3,oneof" json:"limited_by,omitempty"`
+	MaxSchedules         *uint32                `protobuf:"varint,45,opt,name=max_schedules,json=maxSchedules,proto3,oneof" json:"max_schedules,omitempty"`
 	Interruptible        *uint32                `protobuf:"varint,36,opt,name=interruptible,proto3,oneof" json:"interruptible,omitempty"`
 	unknownFields        protoimpl.UnknownFields
 	sizeCache            protoimpl.SizeCache
@@ -1787,6 +1788,13 @@ func (x *UpdateQueue) GetLimitedBy() string {
 		return *x.LimitedBy
 	}
 	return ""
+}
+
+func (x *UpdateQueue) GetMaxSchedules() uint32 {
+	if x != nil && x.MaxSchedules != nil {
+		return *x.MaxSchedules
+	}
+	return 0
 }
 
 func (x *UpdateQueue) GetInterruptible() uint32 {
@@ -2614,6 +2622,7 @@ type FireSchedule struct {
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	PlannedMs     int64                  `protobuf:"varint,2,opt,name=planned_ms,json=plannedMs,proto3" json:"planned_ms,omitempty"` // Schedule.next_ms. If it has changed, the message was sent already. 0: send it now, for the principal
 	NextMs        int64                  `protobuf:"varint,3,opt,name=next_ms,json=nextMs,proto3" json:"next_ms,omitempty"`          // the next planned time; 0: there is none
+	Planned       string                 `protobuf:"bytes,4,opt,name=planned,proto3" json:"planned,omitempty"`                       // for Content.planned
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2669,6 +2678,273 @@ func (x *FireSchedule) GetNextMs() int64 {
 	return 0
 }
 
+func (x *FireSchedule) GetPlanned() string {
+	if x != nil {
+		return x.Planned
+	}
+	return ""
+}
+
+// PutCustomerSchedule creates or replaces a schedule of a queue. See fsm/customer_schedule.go.
+type PutCustomerSchedule struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Queue         string                 `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	Schedule      *Schedule              `protobuf:"bytes,2,opt,name=schedule,proto3" json:"schedule,omitempty"` // with its ID as the name, and cron, time_zone, message and next_ms
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PutCustomerSchedule) Reset() {
+	*x = PutCustomerSchedule{}
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[41]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PutCustomerSchedule) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PutCustomerSchedule) ProtoMessage() {}
+
+func (x *PutCustomerSchedule) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[41]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PutCustomerSchedule.ProtoReflect.Descriptor instead.
+func (*PutCustomerSchedule) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{41}
+}
+
+func (x *PutCustomerSchedule) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *PutCustomerSchedule) GetSchedule() *Schedule {
+	if x != nil {
+		return x.Schedule
+	}
+	return nil
+}
+
+// DeleteCustomerSchedules deletes those of the schedules that exist. Its result is their number.
+type DeleteCustomerSchedules struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Queue         string                 `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	Ids           []string               `protobuf:"bytes,2,rep,name=ids,proto3" json:"ids,omitempty"`
+	Group         string                 `protobuf:"bytes,3,opt,name=group,proto3" json:"group,omitempty"` // only schedules whose message has this group. Empty: all
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeleteCustomerSchedules) Reset() {
+	*x = DeleteCustomerSchedules{}
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[42]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeleteCustomerSchedules) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeleteCustomerSchedules) ProtoMessage() {}
+
+func (x *DeleteCustomerSchedules) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[42]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeleteCustomerSchedules.ProtoReflect.Descriptor instead.
+func (*DeleteCustomerSchedules) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{42}
+}
+
+func (x *DeleteCustomerSchedules) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *DeleteCustomerSchedules) GetIds() []string {
+	if x != nil {
+		return x.Ids
+	}
+	return nil
+}
+
+func (x *DeleteCustomerSchedules) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
+// FireCustomerSchedules sends the messages of due schedules. The leader proposes it without a principal.
+type FireCustomerSchedules struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Firings       []*Firing              `protobuf:"bytes,1,rep,name=firings,proto3" json:"firings,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FireCustomerSchedules) Reset() {
+	*x = FireCustomerSchedules{}
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[43]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FireCustomerSchedules) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FireCustomerSchedules) ProtoMessage() {}
+
+func (x *FireCustomerSchedules) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[43]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FireCustomerSchedules.ProtoReflect.Descriptor instead.
+func (*FireCustomerSchedules) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{43}
+}
+
+func (x *FireCustomerSchedules) GetFirings() []*Firing {
+	if x != nil {
+		return x.Firings
+	}
+	return nil
+}
+
+// Firing has schedules of one queue that share their times. Those that no longer have this cron, time_zone and due_ms are left out.
+type Firing struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Queue         uint64                 `protobuf:"varint,1,opt,name=queue,proto3" json:"queue,omitempty"` // Queue.id
+	Ids           []string               `protobuf:"bytes,2,rep,name=ids,proto3" json:"ids,omitempty"`
+	Cron          string                 `protobuf:"bytes,3,opt,name=cron,proto3" json:"cron,omitempty"`
+	TimeZone      string                 `protobuf:"bytes,4,opt,name=time_zone,json=timeZone,proto3" json:"time_zone,omitempty"`
+	DueMs         int64                  `protobuf:"varint,5,opt,name=due_ms,json=dueMs,proto3" json:"due_ms,omitempty"`             // Schedule.next_ms
+	PlannedMs     int64                  `protobuf:"varint,6,opt,name=planned_ms,json=plannedMs,proto3" json:"planned_ms,omitempty"` // the newest planned time that has passed
+	Planned       string                 `protobuf:"bytes,7,opt,name=planned,proto3" json:"planned,omitempty"`                       // the same, for Content.planned
+	NextMs        int64                  `protobuf:"varint,8,opt,name=next_ms,json=nextMs,proto3" json:"next_ms,omitempty"`          // the next planned time; 0: there is none
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Firing) Reset() {
+	*x = Firing{}
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[44]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Firing) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Firing) ProtoMessage() {}
+
+func (x *Firing) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[44]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Firing.ProtoReflect.Descriptor instead.
+func (*Firing) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{44}
+}
+
+func (x *Firing) GetQueue() uint64 {
+	if x != nil {
+		return x.Queue
+	}
+	return 0
+}
+
+func (x *Firing) GetIds() []string {
+	if x != nil {
+		return x.Ids
+	}
+	return nil
+}
+
+func (x *Firing) GetCron() string {
+	if x != nil {
+		return x.Cron
+	}
+	return ""
+}
+
+func (x *Firing) GetTimeZone() string {
+	if x != nil {
+		return x.TimeZone
+	}
+	return ""
+}
+
+func (x *Firing) GetDueMs() int64 {
+	if x != nil {
+		return x.DueMs
+	}
+	return 0
+}
+
+func (x *Firing) GetPlannedMs() int64 {
+	if x != nil {
+		return x.PlannedMs
+	}
+	return 0
+}
+
+func (x *Firing) GetPlanned() string {
+	if x != nil {
+		return x.Planned
+	}
+	return ""
+}
+
+func (x *Firing) GetNextMs() int64 {
+	if x != nil {
+		return x.NextMs
+	}
+	return 0
+}
+
 type RegisteredSession struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Epoch         uint64                 `protobuf:"varint,1,opt,name=epoch,proto3" json:"epoch,omitempty"`
@@ -2678,7 +2954,7 @@ type RegisteredSession struct {
 
 func (x *RegisteredSession) Reset() {
 	*x = RegisteredSession{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[41]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2690,7 +2966,7 @@ func (x *RegisteredSession) String() string {
 func (*RegisteredSession) ProtoMessage() {}
 
 func (x *RegisteredSession) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[41]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2703,7 +2979,7 @@ func (x *RegisteredSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RegisteredSession.ProtoReflect.Descriptor instead.
 func (*RegisteredSession) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{41}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *RegisteredSession) GetEpoch() uint64 {
@@ -2742,6 +3018,7 @@ type Query struct {
 	//	*Query_CheckScheduleName
 	//	*Query_FindJobs
 	//	*Query_ListQuotas
+	//	*Query_ListCustomerSchedules
 	//	*Query_CountLosses
 	Op            isQuery_Op `protobuf_oneof:"op"`
 	unknownFields protoimpl.UnknownFields
@@ -2750,7 +3027,7 @@ type Query struct {
 
 func (x *Query) Reset() {
 	*x = Query{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[42]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2762,7 +3039,7 @@ func (x *Query) String() string {
 func (*Query) ProtoMessage() {}
 
 func (x *Query) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[42]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2775,7 +3052,7 @@ func (x *Query) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Query.ProtoReflect.Descriptor instead.
 func (*Query) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{42}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Query) GetPrincipal() *Principal {
@@ -2997,6 +3274,15 @@ func (x *Query) GetListQuotas() *ListQuotas {
 	return nil
 }
 
+func (x *Query) GetListCustomerSchedules() *ListCustomerSchedules {
+	if x != nil {
+		if x, ok := x.Op.(*Query_ListCustomerSchedules); ok {
+			return x.ListCustomerSchedules
+		}
+	}
+	return nil
+}
+
 func (x *Query) GetCountLosses() *CountLosses {
 	if x != nil {
 		if x, ok := x.Op.(*Query_CountLosses); ok {
@@ -3098,6 +3384,10 @@ type Query_ListQuotas struct {
 	ListQuotas *ListQuotas `protobuf:"bytes,31,opt,name=list_quotas,json=listQuotas,proto3,oneof"`
 }
 
+type Query_ListCustomerSchedules struct {
+	ListCustomerSchedules *ListCustomerSchedules `protobuf:"bytes,45,opt,name=list_customer_schedules,json=listCustomerSchedules,proto3,oneof"`
+}
+
 type Query_CountLosses struct {
 	CountLosses *CountLosses `protobuf:"bytes,32,opt,name=count_losses,json=countLosses,proto3,oneof"`
 }
@@ -3146,6 +3436,8 @@ func (*Query_FindJobs) isQuery_Op() {}
 
 func (*Query_ListQuotas) isQuery_Op() {}
 
+func (*Query_ListCustomerSchedules) isQuery_Op() {}
+
 func (*Query_CountLosses) isQuery_Op() {}
 
 type GetUser struct {
@@ -3157,7 +3449,7 @@ type GetUser struct {
 
 func (x *GetUser) Reset() {
 	*x = GetUser{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[43]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3169,7 +3461,7 @@ func (x *GetUser) String() string {
 func (*GetUser) ProtoMessage() {}
 
 func (x *GetUser) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[43]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3182,7 +3474,7 @@ func (x *GetUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetUser.ProtoReflect.Descriptor instead.
 func (*GetUser) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{43}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *GetUser) GetName() string {
@@ -3203,7 +3495,7 @@ type CheckLeases struct {
 
 func (x *CheckLeases) Reset() {
 	*x = CheckLeases{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[44]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3215,7 +3507,7 @@ func (x *CheckLeases) String() string {
 func (*CheckLeases) ProtoMessage() {}
 
 func (x *CheckLeases) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[44]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3228,7 +3520,7 @@ func (x *CheckLeases) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckLeases.ProtoReflect.Descriptor instead.
 func (*CheckLeases) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{44}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *CheckLeases) GetQueue() string {
@@ -3255,7 +3547,7 @@ type LostLeases struct {
 
 func (x *LostLeases) Reset() {
 	*x = LostLeases{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[45]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3267,7 +3559,7 @@ func (x *LostLeases) String() string {
 func (*LostLeases) ProtoMessage() {}
 
 func (x *LostLeases) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[45]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3280,7 +3572,7 @@ func (x *LostLeases) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostLeases.ProtoReflect.Descriptor instead.
 func (*LostLeases) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{45}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *LostLeases) GetPositions() []uint32 {
@@ -3312,7 +3604,7 @@ type ListQueues struct {
 
 func (x *ListQueues) Reset() {
 	*x = ListQueues{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[46]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3324,7 +3616,7 @@ func (x *ListQueues) String() string {
 func (*ListQueues) ProtoMessage() {}
 
 func (x *ListQueues) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[46]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3337,7 +3629,7 @@ func (x *ListQueues) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListQueues.ProtoReflect.Descriptor instead.
 func (*ListQueues) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{46}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *ListQueues) GetAfter() string {
@@ -3402,7 +3694,7 @@ type ListGroups struct {
 
 func (x *ListGroups) Reset() {
 	*x = ListGroups{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[47]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3414,7 +3706,7 @@ func (x *ListGroups) String() string {
 func (*ListGroups) ProtoMessage() {}
 
 func (x *ListGroups) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[47]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3427,7 +3719,7 @@ func (x *ListGroups) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGroups.ProtoReflect.Descriptor instead.
 func (*ListGroups) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{47}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *ListGroups) GetQueue() string {
@@ -3463,7 +3755,7 @@ type ListSchedules struct {
 
 func (x *ListSchedules) Reset() {
 	*x = ListSchedules{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[48]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3475,7 +3767,7 @@ func (x *ListSchedules) String() string {
 func (*ListSchedules) ProtoMessage() {}
 
 func (x *ListSchedules) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[48]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3488,7 +3780,7 @@ func (x *ListSchedules) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSchedules.ProtoReflect.Descriptor instead.
 func (*ListSchedules) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{48}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *ListSchedules) GetAfter() string {
@@ -3512,6 +3804,83 @@ func (x *ListSchedules) GetName() string {
 	return ""
 }
 
+// ListCustomerSchedules lists the schedules of a queue by ID. With a group, a page can be empty although more follow.
+type ListCustomerSchedules struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Queue         string                 `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	Id            string                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`       // only this schedule. Empty: all
+	Group         string                 `protobuf:"bytes,3,opt,name=group,proto3" json:"group,omitempty"` // only schedules whose message has this group. Empty: all
+	After         string                 `protobuf:"bytes,4,opt,name=after,proto3" json:"after,omitempty"` // ScheduleList.next of the previous page
+	Limit         uint32                 `protobuf:"varint,5,opt,name=limit,proto3" json:"limit,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListCustomerSchedules) Reset() {
+	*x = ListCustomerSchedules{}
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[53]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListCustomerSchedules) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListCustomerSchedules) ProtoMessage() {}
+
+func (x *ListCustomerSchedules) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[53]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListCustomerSchedules.ProtoReflect.Descriptor instead.
+func (*ListCustomerSchedules) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{53}
+}
+
+func (x *ListCustomerSchedules) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *ListCustomerSchedules) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *ListCustomerSchedules) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
+func (x *ListCustomerSchedules) GetAfter() string {
+	if x != nil {
+		return x.After
+	}
+	return ""
+}
+
+func (x *ListCustomerSchedules) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
 // CheckScheduleName returns an error if a schedule has the name. The principal must manage some queue.
 type CheckScheduleName struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3522,7 +3891,7 @@ type CheckScheduleName struct {
 
 func (x *CheckScheduleName) Reset() {
 	*x = CheckScheduleName{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[49]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3534,7 +3903,7 @@ func (x *CheckScheduleName) String() string {
 func (*CheckScheduleName) ProtoMessage() {}
 
 func (x *CheckScheduleName) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[49]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3547,7 +3916,7 @@ func (x *CheckScheduleName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckScheduleName.ProtoReflect.Descriptor instead.
 func (*CheckScheduleName) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{49}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *CheckScheduleName) GetName() string {
@@ -3566,7 +3935,7 @@ type GetQueue struct {
 
 func (x *GetQueue) Reset() {
 	*x = GetQueue{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[50]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3578,7 +3947,7 @@ func (x *GetQueue) String() string {
 func (*GetQueue) ProtoMessage() {}
 
 func (x *GetQueue) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[50]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3591,7 +3960,7 @@ func (x *GetQueue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetQueue.ProtoReflect.Descriptor instead.
 func (*GetQueue) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{50}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *GetQueue) GetName() string {
@@ -3609,7 +3978,7 @@ type GetKeys struct {
 
 func (x *GetKeys) Reset() {
 	*x = GetKeys{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[51]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3621,7 +3990,7 @@ func (x *GetKeys) String() string {
 func (*GetKeys) ProtoMessage() {}
 
 func (x *GetKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[51]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3634,7 +4003,7 @@ func (x *GetKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetKeys.ProtoReflect.Descriptor instead.
 func (*GetKeys) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{51}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{56}
 }
 
 // CheckBackup returns the last applied entry if the principal may download a backup.
@@ -3646,7 +4015,7 @@ type CheckBackup struct {
 
 func (x *CheckBackup) Reset() {
 	*x = CheckBackup{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[52]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3658,7 +4027,7 @@ func (x *CheckBackup) String() string {
 func (*CheckBackup) ProtoMessage() {}
 
 func (x *CheckBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[52]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3671,7 +4040,7 @@ func (x *CheckBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckBackup.ProtoReflect.Descriptor instead.
 func (*CheckBackup) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{52}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{57}
 }
 
 // CheckPrincipal returns who the principal is, or an error if the right is missing.
@@ -3685,7 +4054,7 @@ type CheckPrincipal struct {
 
 func (x *CheckPrincipal) Reset() {
 	*x = CheckPrincipal{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[53]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3697,7 +4066,7 @@ func (x *CheckPrincipal) String() string {
 func (*CheckPrincipal) ProtoMessage() {}
 
 func (x *CheckPrincipal) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[53]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3710,7 +4079,7 @@ func (x *CheckPrincipal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckPrincipal.ProtoReflect.Descriptor instead.
 func (*CheckPrincipal) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{53}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *CheckPrincipal) GetRight() *Right {
@@ -3742,7 +4111,7 @@ type Caller struct {
 
 func (x *Caller) Reset() {
 	*x = Caller{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[54]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3754,7 +4123,7 @@ func (x *Caller) String() string {
 func (*Caller) ProtoMessage() {}
 
 func (x *Caller) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[54]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3767,7 +4136,7 @@ func (x *Caller) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Caller.ProtoReflect.Descriptor instead.
 func (*Caller) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{54}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Caller) GetId() uint64 {
@@ -3823,7 +4192,7 @@ type ListUsers struct {
 
 func (x *ListUsers) Reset() {
 	*x = ListUsers{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[55]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3835,7 +4204,7 @@ func (x *ListUsers) String() string {
 func (*ListUsers) ProtoMessage() {}
 
 func (x *ListUsers) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[55]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3848,7 +4217,7 @@ func (x *ListUsers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListUsers.ProtoReflect.Descriptor instead.
 func (*ListUsers) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{55}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *ListUsers) GetAfter() string {
@@ -3877,7 +4246,7 @@ type ListAPIKeys struct {
 
 func (x *ListAPIKeys) Reset() {
 	*x = ListAPIKeys{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[56]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3889,7 +4258,7 @@ func (x *ListAPIKeys) String() string {
 func (*ListAPIKeys) ProtoMessage() {}
 
 func (x *ListAPIKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[56]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3902,7 +4271,7 @@ func (x *ListAPIKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAPIKeys.ProtoReflect.Descriptor instead.
 func (*ListAPIKeys) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{56}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ListAPIKeys) GetAfter() uint64 {
@@ -3935,7 +4304,7 @@ type ListJoinKeys struct {
 
 func (x *ListJoinKeys) Reset() {
 	*x = ListJoinKeys{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[57]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3947,7 +4316,7 @@ func (x *ListJoinKeys) String() string {
 func (*ListJoinKeys) ProtoMessage() {}
 
 func (x *ListJoinKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[57]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3960,7 +4329,7 @@ func (x *ListJoinKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJoinKeys.ProtoReflect.Descriptor instead.
 func (*ListJoinKeys) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{57}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{62}
 }
 
 // ListTasks lists tasks by ID.
@@ -3975,7 +4344,7 @@ type ListTasks struct {
 
 func (x *ListTasks) Reset() {
 	*x = ListTasks{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[58]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3987,7 +4356,7 @@ func (x *ListTasks) String() string {
 func (*ListTasks) ProtoMessage() {}
 
 func (x *ListTasks) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[58]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4000,7 +4369,7 @@ func (x *ListTasks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTasks.ProtoReflect.Descriptor instead.
 func (*ListTasks) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{58}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *ListTasks) GetAfter() uint64 {
@@ -4035,7 +4404,7 @@ type FindAPIKey struct {
 
 func (x *FindAPIKey) Reset() {
 	*x = FindAPIKey{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[59]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4047,7 +4416,7 @@ func (x *FindAPIKey) String() string {
 func (*FindAPIKey) ProtoMessage() {}
 
 func (x *FindAPIKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[59]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4060,7 +4429,7 @@ func (x *FindAPIKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindAPIKey.ProtoReflect.Descriptor instead.
 func (*FindAPIKey) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{59}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *FindAPIKey) GetId() uint64 {
@@ -4084,7 +4453,7 @@ type ListAudit struct {
 
 func (x *ListAudit) Reset() {
 	*x = ListAudit{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[60]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4096,7 +4465,7 @@ func (x *ListAudit) String() string {
 func (*ListAudit) ProtoMessage() {}
 
 func (x *ListAudit) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[60]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4109,7 +4478,7 @@ func (x *ListAudit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAudit.ProtoReflect.Descriptor instead.
 func (*ListAudit) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{60}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *ListAudit) GetAfter() uint64 {
@@ -4167,7 +4536,7 @@ type PeekMessages struct {
 
 func (x *PeekMessages) Reset() {
 	*x = PeekMessages{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[61]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4179,7 +4548,7 @@ func (x *PeekMessages) String() string {
 func (*PeekMessages) ProtoMessage() {}
 
 func (x *PeekMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[61]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4192,7 +4561,7 @@ func (x *PeekMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeekMessages.ProtoReflect.Descriptor instead.
 func (*PeekMessages) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{61}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *PeekMessages) GetQueue() string {
@@ -4286,7 +4655,7 @@ type FindJobs struct {
 
 func (x *FindJobs) Reset() {
 	*x = FindJobs{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[62]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4298,7 +4667,7 @@ func (x *FindJobs) String() string {
 func (*FindJobs) ProtoMessage() {}
 
 func (x *FindJobs) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[62]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4311,7 +4680,7 @@ func (x *FindJobs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindJobs.ProtoReflect.Descriptor instead.
 func (*FindJobs) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{62}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *FindJobs) GetNumber() uint64 {
@@ -4352,7 +4721,7 @@ type FoundJobs struct {
 
 func (x *FoundJobs) Reset() {
 	*x = FoundJobs{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[63]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4364,7 +4733,7 @@ func (x *FoundJobs) String() string {
 func (*FoundJobs) ProtoMessage() {}
 
 func (x *FoundJobs) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[63]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4377,7 +4746,7 @@ func (x *FoundJobs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FoundJobs.ProtoReflect.Descriptor instead.
 func (*FoundJobs) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{63}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *FoundJobs) GetJobs() []*PeekedMessage {
@@ -4419,7 +4788,7 @@ type MessageFilter struct {
 
 func (x *MessageFilter) Reset() {
 	*x = MessageFilter{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[64]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4431,7 +4800,7 @@ func (x *MessageFilter) String() string {
 func (*MessageFilter) ProtoMessage() {}
 
 func (x *MessageFilter) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[64]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4444,7 +4813,7 @@ func (x *MessageFilter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MessageFilter.ProtoReflect.Descriptor instead.
 func (*MessageFilter) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{64}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *MessageFilter) GetState() MessageState {
@@ -4567,7 +4936,7 @@ type PeekPosition struct {
 
 func (x *PeekPosition) Reset() {
 	*x = PeekPosition{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[65]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4579,7 +4948,7 @@ func (x *PeekPosition) String() string {
 func (*PeekPosition) ProtoMessage() {}
 
 func (x *PeekPosition) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[65]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4592,7 +4961,7 @@ func (x *PeekPosition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeekPosition.ProtoReflect.Descriptor instead.
 func (*PeekPosition) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{65}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *PeekPosition) GetState() MessageState {
@@ -4671,7 +5040,7 @@ type QueryResult struct {
 
 func (x *QueryResult) Reset() {
 	*x = QueryResult{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[66]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4683,7 +5052,7 @@ func (x *QueryResult) String() string {
 func (*QueryResult) ProtoMessage() {}
 
 func (x *QueryResult) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[66]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4696,7 +5065,7 @@ func (x *QueryResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueryResult.ProtoReflect.Descriptor instead.
 func (*QueryResult) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{66}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *QueryResult) GetError() *Error {
@@ -5057,7 +5426,7 @@ type UserList struct {
 
 func (x *UserList) Reset() {
 	*x = UserList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[67]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5069,7 +5438,7 @@ func (x *UserList) String() string {
 func (*UserList) ProtoMessage() {}
 
 func (x *UserList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[67]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5082,7 +5451,7 @@ func (x *UserList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserList.ProtoReflect.Descriptor instead.
 func (*UserList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{67}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *UserList) GetUsers() []*User {
@@ -5109,7 +5478,7 @@ type APIKeyList struct {
 
 func (x *APIKeyList) Reset() {
 	*x = APIKeyList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[68]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5121,7 +5490,7 @@ func (x *APIKeyList) String() string {
 func (*APIKeyList) ProtoMessage() {}
 
 func (x *APIKeyList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[68]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5134,7 +5503,7 @@ func (x *APIKeyList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use APIKeyList.ProtoReflect.Descriptor instead.
 func (*APIKeyList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{68}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *APIKeyList) GetApiKeys() []*APIKey {
@@ -5160,7 +5529,7 @@ type JoinKeyList struct {
 
 func (x *JoinKeyList) Reset() {
 	*x = JoinKeyList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[69]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5172,7 +5541,7 @@ func (x *JoinKeyList) String() string {
 func (*JoinKeyList) ProtoMessage() {}
 
 func (x *JoinKeyList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[69]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5185,7 +5554,7 @@ func (x *JoinKeyList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinKeyList.ProtoReflect.Descriptor instead.
 func (*JoinKeyList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{69}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *JoinKeyList) GetJoinKeys() []*JoinKey {
@@ -5205,7 +5574,7 @@ type TaskList struct {
 
 func (x *TaskList) Reset() {
 	*x = TaskList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[70]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5217,7 +5586,7 @@ func (x *TaskList) String() string {
 func (*TaskList) ProtoMessage() {}
 
 func (x *TaskList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[70]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5230,7 +5599,7 @@ func (x *TaskList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskList.ProtoReflect.Descriptor instead.
 func (*TaskList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{70}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *TaskList) GetTasks() []*Task {
@@ -5257,7 +5626,7 @@ type GroupList struct {
 
 func (x *GroupList) Reset() {
 	*x = GroupList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[71]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5269,7 +5638,7 @@ func (x *GroupList) String() string {
 func (*GroupList) ProtoMessage() {}
 
 func (x *GroupList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[71]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5282,7 +5651,7 @@ func (x *GroupList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupList.ProtoReflect.Descriptor instead.
 func (*GroupList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{71}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *GroupList) GetGroups() []*GroupInfo {
@@ -5314,7 +5683,7 @@ type GroupInfo struct {
 
 func (x *GroupInfo) Reset() {
 	*x = GroupInfo{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[72]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5326,7 +5695,7 @@ func (x *GroupInfo) String() string {
 func (*GroupInfo) ProtoMessage() {}
 
 func (x *GroupInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[72]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5339,7 +5708,7 @@ func (x *GroupInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupInfo.ProtoReflect.Descriptor instead.
 func (*GroupInfo) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{72}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *GroupInfo) GetName() string {
@@ -5388,13 +5757,14 @@ type ScheduleList struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Schedules     []*Schedule            `protobuf:"bytes,1,rep,name=schedules,proto3" json:"schedules,omitempty"`
 	More          bool                   `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"`
+	Next          string                 `protobuf:"bytes,3,opt,name=next,proto3" json:"next,omitempty"` // of ListCustomerSchedules, instead of more: the last ID that was examined
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ScheduleList) Reset() {
 	*x = ScheduleList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[73]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5406,7 +5776,7 @@ func (x *ScheduleList) String() string {
 func (*ScheduleList) ProtoMessage() {}
 
 func (x *ScheduleList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[73]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5419,7 +5789,7 @@ func (x *ScheduleList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleList.ProtoReflect.Descriptor instead.
 func (*ScheduleList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{73}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *ScheduleList) GetSchedules() []*Schedule {
@@ -5434,6 +5804,13 @@ func (x *ScheduleList) GetMore() bool {
 		return x.More
 	}
 	return false
+}
+
+func (x *ScheduleList) GetNext() string {
+	if x != nil {
+		return x.Next
+	}
+	return ""
 }
 
 // Schedule sends a message at planned times.
@@ -5460,7 +5837,7 @@ type Schedule struct {
 
 func (x *Schedule) Reset() {
 	*x = Schedule{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[74]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5472,7 +5849,7 @@ func (x *Schedule) String() string {
 func (*Schedule) ProtoMessage() {}
 
 func (x *Schedule) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[74]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5485,7 +5862,7 @@ func (x *Schedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Schedule.ProtoReflect.Descriptor instead.
 func (*Schedule) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{74}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *Schedule) GetName() string {
@@ -5596,7 +5973,7 @@ type AuditList struct {
 
 func (x *AuditList) Reset() {
 	*x = AuditList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[75]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5608,7 +5985,7 @@ func (x *AuditList) String() string {
 func (*AuditList) ProtoMessage() {}
 
 func (x *AuditList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[75]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5621,7 +5998,7 @@ func (x *AuditList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditList.ProtoReflect.Descriptor instead.
 func (*AuditList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{75}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *AuditList) GetRecords() []*AuditRecord {
@@ -5652,7 +6029,7 @@ type PeekResult struct {
 
 func (x *PeekResult) Reset() {
 	*x = PeekResult{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[76]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5664,7 +6041,7 @@ func (x *PeekResult) String() string {
 func (*PeekResult) ProtoMessage() {}
 
 func (x *PeekResult) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[76]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5677,7 +6054,7 @@ func (x *PeekResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeekResult.ProtoReflect.Descriptor instead.
 func (*PeekResult) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{76}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *PeekResult) GetMessages() []*PeekedMessage {
@@ -5734,7 +6111,7 @@ type WaitReason struct {
 
 func (x *WaitReason) Reset() {
 	*x = WaitReason{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[77]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5746,7 +6123,7 @@ func (x *WaitReason) String() string {
 func (*WaitReason) ProtoMessage() {}
 
 func (x *WaitReason) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[77]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5759,7 +6136,7 @@ func (x *WaitReason) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WaitReason.ProtoReflect.Descriptor instead.
 func (*WaitReason) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{77}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *WaitReason) GetBlocker() string {
@@ -5867,7 +6244,7 @@ type PeekedMessage struct {
 
 func (x *PeekedMessage) Reset() {
 	*x = PeekedMessage{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[78]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5879,7 +6256,7 @@ func (x *PeekedMessage) String() string {
 func (*PeekedMessage) ProtoMessage() {}
 
 func (x *PeekedMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[78]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5892,7 +6269,7 @@ func (x *PeekedMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeekedMessage.ProtoReflect.Descriptor instead.
 func (*PeekedMessage) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{78}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *PeekedMessage) GetNumber() uint64 {
@@ -6080,7 +6457,7 @@ type QueueList struct {
 
 func (x *QueueList) Reset() {
 	*x = QueueList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[79]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6092,7 +6469,7 @@ func (x *QueueList) String() string {
 func (*QueueList) ProtoMessage() {}
 
 func (x *QueueList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[79]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6105,7 +6482,7 @@ func (x *QueueList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueList.ProtoReflect.Descriptor instead.
 func (*QueueList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{79}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *QueueList) GetQueues() []*QueueInfo {
@@ -6134,7 +6511,7 @@ type Keys struct {
 
 func (x *Keys) Reset() {
 	*x = Keys{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[80]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6146,7 +6523,7 @@ func (x *Keys) String() string {
 func (*Keys) ProtoMessage() {}
 
 func (x *Keys) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[80]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6159,7 +6536,7 @@ func (x *Keys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Keys.ProtoReflect.Descriptor instead.
 func (*Keys) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{80}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *Keys) GetSigningKeys() []*SigningKey {
@@ -6185,49 +6562,51 @@ func (x *Keys) GetJoinKeys() []*JoinKey {
 
 // QueueInfo is what the API shows of a queue.
 type QueueInfo struct {
-	state          protoimpl.MessageState `protogen:"open.v1"`
-	Name           string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Settings       *QueueSettings         `protobuf:"bytes,2,opt,name=settings,proto3" json:"settings,omitempty"`
-	Ready          uint64                 `protobuf:"varint,3,opt,name=ready,proto3" json:"ready,omitempty"`
-	Leased         uint64                 `protobuf:"varint,4,opt,name=leased,proto3" json:"leased,omitempty"`
-	Delayed        uint64                 `protobuf:"varint,5,opt,name=delayed,proto3" json:"delayed,omitempty"`
-	CreatedMs      int64                  `protobuf:"varint,6,opt,name=created_ms,json=createdMs,proto3" json:"created_ms,omitempty"`
-	OldestMs       int64                  `protobuf:"varint,7,opt,name=oldest_ms,json=oldestMs,proto3" json:"oldest_ms,omitempty"` // when the oldest ready message was first ready; 0: there is none. Set by GetQueue, and by ListQueues with details
-	Dead           uint64                 `protobuf:"varint,8,opt,name=dead,proto3" json:"dead,omitempty"`
-	ModifiedMs     int64                  `protobuf:"varint,9,opt,name=modified_ms,json=modifiedMs,proto3" json:"modified_ms,omitempty"`     // when the settings were last updated
-	Expired        uint64                 `protobuf:"varint,10,opt,name=expired,proto3" json:"expired,omitempty"`                            // messages that were deleted at the end of their retention
-	LongPolls      *uint32                `protobuf:"varint,11,opt,name=long_polls,json=longPolls,proto3,oneof" json:"long_polls,omitempty"` // set by the leader, together with oldest_ms
-	Finished       uint64                 `protobuf:"varint,12,opt,name=finished,proto3" json:"finished,omitempty"`
-	Trimmed        uint64                 `protobuf:"varint,13,opt,name=trimmed,proto3" json:"trimmed,omitempty"`                  // finished jobs that were removed before their time
-	NeededBy       *QueueNeeds            `protobuf:"bytes,14,opt,name=needed_by,json=neededBy,proto3" json:"needed_by,omitempty"` // set together with oldest_ms. Absent: nothing needs it
-	Waiting        uint64                 `protobuf:"varint,15,opt,name=waiting,proto3" json:"waiting,omitempty"`                  // delayed jobs that wait for a time, a signal or children
-	Topics         *QueueTopics           `protobuf:"bytes,16,opt,name=topics,proto3" json:"topics,omitempty"`
-	Subscribers    []*Subscriber          `protobuf:"bytes,17,rep,name=subscribers,proto3" json:"subscribers,omitempty"` // of a topic, by name. Only GetQueue sets them
-	PendingNotices uint64                 `protobuf:"varint,18,opt,name=pending_notices,json=pendingNotices,proto3" json:"pending_notices,omitempty"`
-	DroppedNotices uint64                 `protobuf:"varint,19,opt,name=dropped_notices,json=droppedNotices,proto3" json:"dropped_notices,omitempty"`
-	OpenBytes      int64                  `protobuf:"varint,20,opt,name=open_bytes,json=openBytes,proto3" json:"open_bytes,omitempty"`
-	FinishedBytes  int64                  `protobuf:"varint,21,opt,name=finished_bytes,json=finishedBytes,proto3" json:"finished_bytes,omitempty"`
-	Stalled        bool                   `protobuf:"varint,22,opt,name=stalled,proto3" json:"stalled,omitempty"`                     // its quota allows at most one job at a time
-	HeldBack       uint64                 `protobuf:"varint,23,opt,name=held_back,json=heldBack,proto3" json:"held_back,omitempty"`   // ready jobs that its quota does not let begin yet
-	Resuming       uint64                 `protobuf:"varint,24,opt,name=resuming,proto3" json:"resuming,omitempty"`                   // ready jobs that no rate applies to
-	BlockedBy      *Blocker               `protobuf:"bytes,25,opt,name=blocked_by,json=blockedBy,proto3" json:"blocked_by,omitempty"` // only queries set it. Absent: no worker waits for room
-	RolledBack     uint64                 `protobuf:"varint,26,opt,name=rolled_back,json=rolledBack,proto3" json:"rolled_back,omitempty"`
-	Pause          *JobPause              `protobuf:"bytes,27,opt,name=pause,proto3" json:"pause,omitempty"`
-	PausedGroups   uint64                 `protobuf:"varint,28,opt,name=paused_groups,json=pausedGroups,proto3" json:"paused_groups,omitempty"`
-	PausedReady    uint64                 `protobuf:"varint,29,opt,name=paused_ready,json=pausedReady,proto3" json:"paused_ready,omitempty"`            // ready messages of these groups
-	Hung           *HungJobs              `protobuf:"bytes,30,opt,name=hung,proto3" json:"hung,omitempty"`                                              // set by the leader, together with long_polls. Absent: none
-	FailingSinceMs int64                  `protobuf:"varint,31,opt,name=failing_since_ms,json=failingSinceMs,proto3" json:"failing_since_ms,omitempty"` // set together with hung; 0: the queue is not failing
-	Limiter        *LimiterInfo           `protobuf:"bytes,32,opt,name=limiter,proto3" json:"limiter,omitempty"`                                        // of a limiter, and of its members. Only queries set it
-	SelfRegistered bool                   `protobuf:"varint,33,opt,name=self_registered,json=selfRegistered,proto3" json:"self_registered,omitempty"`   // a self-registered user has created it. Only queries set it
-	Untrusted      bool                   `protobuf:"varint,34,opt,name=untrusted,proto3" json:"untrusted,omitempty"`                                   // the same, if the caller is no such user
-	Keyless        bool                   `protobuf:"varint,40,opt,name=keyless,proto3" json:"keyless,omitempty"`                                       // see isKeyless in fsm/key.go. Only GetQueue sets it
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Name            string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Settings        *QueueSettings         `protobuf:"bytes,2,opt,name=settings,proto3" json:"settings,omitempty"`
+	Ready           uint64                 `protobuf:"varint,3,opt,name=ready,proto3" json:"ready,omitempty"`
+	Leased          uint64                 `protobuf:"varint,4,opt,name=leased,proto3" json:"leased,omitempty"`
+	Delayed         uint64                 `protobuf:"varint,5,opt,name=delayed,proto3" json:"delayed,omitempty"`
+	CreatedMs       int64                  `protobuf:"varint,6,opt,name=created_ms,json=createdMs,proto3" json:"created_ms,omitempty"`
+	OldestMs        int64                  `protobuf:"varint,7,opt,name=oldest_ms,json=oldestMs,proto3" json:"oldest_ms,omitempty"` // when the oldest ready message was first ready; 0: there is none. Set by GetQueue, and by ListQueues with details
+	Dead            uint64                 `protobuf:"varint,8,opt,name=dead,proto3" json:"dead,omitempty"`
+	ModifiedMs      int64                  `protobuf:"varint,9,opt,name=modified_ms,json=modifiedMs,proto3" json:"modified_ms,omitempty"`     // when the settings were last updated
+	Expired         uint64                 `protobuf:"varint,10,opt,name=expired,proto3" json:"expired,omitempty"`                            // messages that were deleted at the end of their retention
+	LongPolls       *uint32                `protobuf:"varint,11,opt,name=long_polls,json=longPolls,proto3,oneof" json:"long_polls,omitempty"` // set by the leader, together with oldest_ms
+	Finished        uint64                 `protobuf:"varint,12,opt,name=finished,proto3" json:"finished,omitempty"`
+	Trimmed         uint64                 `protobuf:"varint,13,opt,name=trimmed,proto3" json:"trimmed,omitempty"`                  // finished jobs that were removed before their time
+	NeededBy        *QueueNeeds            `protobuf:"bytes,14,opt,name=needed_by,json=neededBy,proto3" json:"needed_by,omitempty"` // set together with oldest_ms. Absent: nothing needs it
+	Waiting         uint64                 `protobuf:"varint,15,opt,name=waiting,proto3" json:"waiting,omitempty"`                  // delayed jobs that wait for a time, a signal or children
+	Topics          *QueueTopics           `protobuf:"bytes,16,opt,name=topics,proto3" json:"topics,omitempty"`
+	Subscribers     []*Subscriber          `protobuf:"bytes,17,rep,name=subscribers,proto3" json:"subscribers,omitempty"` // of a topic, by name. Only GetQueue sets them
+	PendingNotices  uint64                 `protobuf:"varint,18,opt,name=pending_notices,json=pendingNotices,proto3" json:"pending_notices,omitempty"`
+	DroppedNotices  uint64                 `protobuf:"varint,19,opt,name=dropped_notices,json=droppedNotices,proto3" json:"dropped_notices,omitempty"`
+	OpenBytes       int64                  `protobuf:"varint,20,opt,name=open_bytes,json=openBytes,proto3" json:"open_bytes,omitempty"`
+	FinishedBytes   int64                  `protobuf:"varint,21,opt,name=finished_bytes,json=finishedBytes,proto3" json:"finished_bytes,omitempty"`
+	Stalled         bool                   `protobuf:"varint,22,opt,name=stalled,proto3" json:"stalled,omitempty"`                     // its quota allows at most one job at a time
+	HeldBack        uint64                 `protobuf:"varint,23,opt,name=held_back,json=heldBack,proto3" json:"held_back,omitempty"`   // ready jobs that its quota does not let begin yet
+	Resuming        uint64                 `protobuf:"varint,24,opt,name=resuming,proto3" json:"resuming,omitempty"`                   // ready jobs that no rate applies to
+	BlockedBy       *Blocker               `protobuf:"bytes,25,opt,name=blocked_by,json=blockedBy,proto3" json:"blocked_by,omitempty"` // only queries set it. Absent: no worker waits for room
+	RolledBack      uint64                 `protobuf:"varint,26,opt,name=rolled_back,json=rolledBack,proto3" json:"rolled_back,omitempty"`
+	Pause           *JobPause              `protobuf:"bytes,27,opt,name=pause,proto3" json:"pause,omitempty"`
+	PausedGroups    uint64                 `protobuf:"varint,28,opt,name=paused_groups,json=pausedGroups,proto3" json:"paused_groups,omitempty"`
+	PausedReady     uint64                 `protobuf:"varint,29,opt,name=paused_ready,json=pausedReady,proto3" json:"paused_ready,omitempty"`               // ready messages of these groups
+	Hung            *HungJobs              `protobuf:"bytes,30,opt,name=hung,proto3" json:"hung,omitempty"`                                                 // set by the leader, together with long_polls. Absent: none
+	FailingSinceMs  int64                  `protobuf:"varint,31,opt,name=failing_since_ms,json=failingSinceMs,proto3" json:"failing_since_ms,omitempty"`    // set together with hung; 0: the queue is not failing
+	Limiter         *LimiterInfo           `protobuf:"bytes,32,opt,name=limiter,proto3" json:"limiter,omitempty"`                                           // of a limiter, and of its members. Only queries set it
+	SelfRegistered  bool                   `protobuf:"varint,33,opt,name=self_registered,json=selfRegistered,proto3" json:"self_registered,omitempty"`      // a self-registered user has created it. Only queries set it
+	Untrusted       bool                   `protobuf:"varint,34,opt,name=untrusted,proto3" json:"untrusted,omitempty"`                                      // the same, if the caller is no such user
+	Schedules       uint64                 `protobuf:"varint,45,opt,name=schedules,proto3" json:"schedules,omitempty"`                                      // the number of its customer schedules
+	FirstScheduleMs int64                  `protobuf:"varint,46,opt,name=first_schedule_ms,json=firstScheduleMs,proto3" json:"first_schedule_ms,omitempty"` // when the first of them is due; 0: never
+	Keyless         bool                   `protobuf:"varint,40,opt,name=keyless,proto3" json:"keyless,omitempty"`                                          // see isKeyless in fsm/key.go. Only GetQueue sets it
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *QueueInfo) Reset() {
 	*x = QueueInfo{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[81]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6239,7 +6618,7 @@ func (x *QueueInfo) String() string {
 func (*QueueInfo) ProtoMessage() {}
 
 func (x *QueueInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[81]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6252,7 +6631,7 @@ func (x *QueueInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueInfo.ProtoReflect.Descriptor instead.
 func (*QueueInfo) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{81}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *QueueInfo) GetName() string {
@@ -6493,6 +6872,20 @@ func (x *QueueInfo) GetUntrusted() bool {
 	return false
 }
 
+func (x *QueueInfo) GetSchedules() uint64 {
+	if x != nil {
+		return x.Schedules
+	}
+	return 0
+}
+
+func (x *QueueInfo) GetFirstScheduleMs() int64 {
+	if x != nil {
+		return x.FirstScheduleMs
+	}
+	return 0
+}
+
 func (x *QueueInfo) GetKeyless() bool {
 	if x != nil {
 		return x.Keyless
@@ -6519,7 +6912,7 @@ type LimiterInfo struct {
 
 func (x *LimiterInfo) Reset() {
 	*x = LimiterInfo{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[82]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6531,7 +6924,7 @@ func (x *LimiterInfo) String() string {
 func (*LimiterInfo) ProtoMessage() {}
 
 func (x *LimiterInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[82]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6544,7 +6937,7 @@ func (x *LimiterInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LimiterInfo.ProtoReflect.Descriptor instead.
 func (*LimiterInfo) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{82}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *LimiterInfo) GetLeased() uint64 {
@@ -6609,7 +7002,7 @@ type LimiterMember struct {
 
 func (x *LimiterMember) Reset() {
 	*x = LimiterMember{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[83]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6621,7 +7014,7 @@ func (x *LimiterMember) String() string {
 func (*LimiterMember) ProtoMessage() {}
 
 func (x *LimiterMember) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[83]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6634,7 +7027,7 @@ func (x *LimiterMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LimiterMember.ProtoReflect.Descriptor instead.
 func (*LimiterMember) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{83}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *LimiterMember) GetQueue() string {
@@ -6684,7 +7077,7 @@ type HungJobs struct {
 
 func (x *HungJobs) Reset() {
 	*x = HungJobs{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[84]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6696,7 +7089,7 @@ func (x *HungJobs) String() string {
 func (*HungJobs) ProtoMessage() {}
 
 func (x *HungJobs) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[84]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6709,7 +7102,7 @@ func (x *HungJobs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HungJobs.ProtoReflect.Descriptor instead.
 func (*HungJobs) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{84}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *HungJobs) GetCount() uint64 {
@@ -6745,7 +7138,7 @@ type Blocker struct {
 
 func (x *Blocker) Reset() {
 	*x = Blocker{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[85]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6757,7 +7150,7 @@ func (x *Blocker) String() string {
 func (*Blocker) ProtoMessage() {}
 
 func (x *Blocker) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[85]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6770,7 +7163,7 @@ func (x *Blocker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Blocker.ProtoReflect.Descriptor instead.
 func (*Blocker) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{85}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *Blocker) GetQueue() string {
@@ -6805,7 +7198,7 @@ type Subscriber struct {
 
 func (x *Subscriber) Reset() {
 	*x = Subscriber{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[86]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6817,7 +7210,7 @@ func (x *Subscriber) String() string {
 func (*Subscriber) ProtoMessage() {}
 
 func (x *Subscriber) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[86]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6830,7 +7223,7 @@ func (x *Subscriber) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subscriber.ProtoReflect.Descriptor instead.
 func (*Subscriber) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{86}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *Subscriber) GetQueue() string {
@@ -6869,7 +7262,7 @@ type QueueNeeds struct {
 
 func (x *QueueNeeds) Reset() {
 	*x = QueueNeeds{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[87]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6881,7 +7274,7 @@ func (x *QueueNeeds) String() string {
 func (*QueueNeeds) ProtoMessage() {}
 
 func (x *QueueNeeds) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[87]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6894,7 +7287,7 @@ func (x *QueueNeeds) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueNeeds.ProtoReflect.Descriptor instead.
 func (*QueueNeeds) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{87}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *QueueNeeds) GetQueues() uint32 {
@@ -6970,7 +7363,7 @@ type Task struct {
 
 func (x *Task) Reset() {
 	*x = Task{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[88]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6982,7 +7375,7 @@ func (x *Task) String() string {
 func (*Task) ProtoMessage() {}
 
 func (x *Task) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[88]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6995,7 +7388,7 @@ func (x *Task) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Task.ProtoReflect.Descriptor instead.
 func (*Task) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{88}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *Task) GetId() uint64 {
@@ -7164,7 +7557,7 @@ type Cluster struct {
 
 func (x *Cluster) Reset() {
 	*x = Cluster{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[89]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7176,7 +7569,7 @@ func (x *Cluster) String() string {
 func (*Cluster) ProtoMessage() {}
 
 func (x *Cluster) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[89]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7189,7 +7582,7 @@ func (x *Cluster) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cluster.ProtoReflect.Descriptor instead.
 func (*Cluster) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{89}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *Cluster) GetId() string {
@@ -7226,7 +7619,7 @@ type JoinKey struct {
 
 func (x *JoinKey) Reset() {
 	*x = JoinKey{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[90]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7238,7 +7631,7 @@ func (x *JoinKey) String() string {
 func (*JoinKey) ProtoMessage() {}
 
 func (x *JoinKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[90]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7251,7 +7644,7 @@ func (x *JoinKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinKey.ProtoReflect.Descriptor instead.
 func (*JoinKey) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{90}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *JoinKey) GetId() string {
@@ -7292,7 +7685,7 @@ type SigningKey struct {
 
 func (x *SigningKey) Reset() {
 	*x = SigningKey{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[91]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7304,7 +7697,7 @@ func (x *SigningKey) String() string {
 func (*SigningKey) ProtoMessage() {}
 
 func (x *SigningKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[91]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7317,7 +7710,7 @@ func (x *SigningKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SigningKey.ProtoReflect.Descriptor instead.
 func (*SigningKey) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{91}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *SigningKey) GetId() string {
@@ -7350,7 +7743,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[92]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7362,7 +7755,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[92]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7375,7 +7768,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{92}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *Member) GetId() string {
@@ -7450,7 +7843,7 @@ type User struct {
 
 func (x *User) Reset() {
 	*x = User{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[93]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7462,7 +7855,7 @@ func (x *User) String() string {
 func (*User) ProtoMessage() {}
 
 func (x *User) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[93]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7475,7 +7868,7 @@ func (x *User) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use User.ProtoReflect.Descriptor instead.
 func (*User) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{93}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *User) GetId() uint64 {
@@ -7558,7 +7951,7 @@ type APIKey struct {
 
 func (x *APIKey) Reset() {
 	*x = APIKey{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[94]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7570,7 +7963,7 @@ func (x *APIKey) String() string {
 func (*APIKey) ProtoMessage() {}
 
 func (x *APIKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[94]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7583,7 +7976,7 @@ func (x *APIKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use APIKey.ProtoReflect.Descriptor instead.
 func (*APIKey) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{94}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *APIKey) GetId() uint64 {
@@ -7690,7 +8083,7 @@ type Issuer struct {
 
 func (x *Issuer) Reset() {
 	*x = Issuer{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[95]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7702,7 +8095,7 @@ func (x *Issuer) String() string {
 func (*Issuer) ProtoMessage() {}
 
 func (x *Issuer) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[95]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7715,7 +8108,7 @@ func (x *Issuer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Issuer.ProtoReflect.Descriptor instead.
 func (*Issuer) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{95}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *Issuer) GetId() uint64 {
@@ -7807,7 +8200,7 @@ type IssuerRule struct {
 
 func (x *IssuerRule) Reset() {
 	*x = IssuerRule{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[96]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7819,7 +8212,7 @@ func (x *IssuerRule) String() string {
 func (*IssuerRule) ProtoMessage() {}
 
 func (x *IssuerRule) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[96]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7832,7 +8225,7 @@ func (x *IssuerRule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssuerRule.ProtoReflect.Descriptor instead.
 func (*IssuerRule) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{96}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *IssuerRule) GetId() uint64 {
@@ -7865,7 +8258,7 @@ type DeleteIssuer struct {
 
 func (x *DeleteIssuer) Reset() {
 	*x = DeleteIssuer{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[97]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7877,7 +8270,7 @@ func (x *DeleteIssuer) String() string {
 func (*DeleteIssuer) ProtoMessage() {}
 
 func (x *DeleteIssuer) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[97]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7890,7 +8283,7 @@ func (x *DeleteIssuer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteIssuer.ProtoReflect.Descriptor instead.
 func (*DeleteIssuer) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{97}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *DeleteIssuer) GetName() string {
@@ -7909,7 +8302,7 @@ type ListIssuers struct {
 
 func (x *ListIssuers) Reset() {
 	*x = ListIssuers{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[98]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7921,7 +8314,7 @@ func (x *ListIssuers) String() string {
 func (*ListIssuers) ProtoMessage() {}
 
 func (x *ListIssuers) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[98]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7934,7 +8327,7 @@ func (x *ListIssuers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListIssuers.ProtoReflect.Descriptor instead.
 func (*ListIssuers) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{98}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{103}
 }
 
 type IssuerList struct {
@@ -7946,7 +8339,7 @@ type IssuerList struct {
 
 func (x *IssuerList) Reset() {
 	*x = IssuerList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[99]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7958,7 +8351,7 @@ func (x *IssuerList) String() string {
 func (*IssuerList) ProtoMessage() {}
 
 func (x *IssuerList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[99]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7971,7 +8364,7 @@ func (x *IssuerList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssuerList.ProtoReflect.Descriptor instead.
 func (*IssuerList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{99}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *IssuerList) GetIssuers() []*Issuer {
@@ -7998,7 +8391,7 @@ type TokenFamily struct {
 
 func (x *TokenFamily) Reset() {
 	*x = TokenFamily{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[100]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8010,7 +8403,7 @@ func (x *TokenFamily) String() string {
 func (*TokenFamily) ProtoMessage() {}
 
 func (x *TokenFamily) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[100]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8023,7 +8416,7 @@ func (x *TokenFamily) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenFamily.ProtoReflect.Descriptor instead.
 func (*TokenFamily) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{100}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *TokenFamily) GetId() uint64 {
@@ -8093,7 +8486,7 @@ type Rotation struct {
 
 func (x *Rotation) Reset() {
 	*x = Rotation{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[101]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8105,7 +8498,7 @@ func (x *Rotation) String() string {
 func (*Rotation) ProtoMessage() {}
 
 func (x *Rotation) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[101]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8118,7 +8511,7 @@ func (x *Rotation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rotation.ProtoReflect.Descriptor instead.
 func (*Rotation) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{101}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *Rotation) GetGeneration() uint64 {
@@ -8158,7 +8551,7 @@ type AuditRecord struct {
 
 func (x *AuditRecord) Reset() {
 	*x = AuditRecord{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[102]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8170,7 +8563,7 @@ func (x *AuditRecord) String() string {
 func (*AuditRecord) ProtoMessage() {}
 
 func (x *AuditRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[102]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8183,7 +8576,7 @@ func (x *AuditRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRecord.ProtoReflect.Descriptor instead.
 func (*AuditRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{102}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *AuditRecord) GetId() uint64 {
@@ -8300,7 +8693,7 @@ type Quota struct {
 
 func (x *Quota) Reset() {
 	*x = Quota{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[103]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8312,7 +8705,7 @@ func (x *Quota) String() string {
 func (*Quota) ProtoMessage() {}
 
 func (x *Quota) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[103]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8325,7 +8718,7 @@ func (x *Quota) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Quota.ProtoReflect.Descriptor instead.
 func (*Quota) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{103}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *Quota) GetId() uint64 {
@@ -8390,7 +8783,7 @@ type PutQuota struct {
 
 func (x *PutQuota) Reset() {
 	*x = PutQuota{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[104]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8402,7 +8795,7 @@ func (x *PutQuota) String() string {
 func (*PutQuota) ProtoMessage() {}
 
 func (x *PutQuota) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[104]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8415,7 +8808,7 @@ func (x *PutQuota) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutQuota.ProtoReflect.Descriptor instead.
 func (*PutQuota) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{104}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *PutQuota) GetPrefix() string {
@@ -8455,7 +8848,7 @@ type DeleteQuota struct {
 
 func (x *DeleteQuota) Reset() {
 	*x = DeleteQuota{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[105]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8467,7 +8860,7 @@ func (x *DeleteQuota) String() string {
 func (*DeleteQuota) ProtoMessage() {}
 
 func (x *DeleteQuota) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[105]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8480,7 +8873,7 @@ func (x *DeleteQuota) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteQuota.ProtoReflect.Descriptor instead.
 func (*DeleteQuota) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{105}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *DeleteQuota) GetPrefix() string {
@@ -8499,7 +8892,7 @@ type ListQuotas struct {
 
 func (x *ListQuotas) Reset() {
 	*x = ListQuotas{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[106]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8511,7 +8904,7 @@ func (x *ListQuotas) String() string {
 func (*ListQuotas) ProtoMessage() {}
 
 func (x *ListQuotas) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[106]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8524,7 +8917,7 @@ func (x *ListQuotas) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListQuotas.ProtoReflect.Descriptor instead.
 func (*ListQuotas) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{106}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{111}
 }
 
 type QuotaInfo struct {
@@ -8543,7 +8936,7 @@ type QuotaInfo struct {
 
 func (x *QuotaInfo) Reset() {
 	*x = QuotaInfo{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[107]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8555,7 +8948,7 @@ func (x *QuotaInfo) String() string {
 func (*QuotaInfo) ProtoMessage() {}
 
 func (x *QuotaInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[107]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8568,7 +8961,7 @@ func (x *QuotaInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QuotaInfo.ProtoReflect.Descriptor instead.
 func (*QuotaInfo) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{107}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *QuotaInfo) GetPrefix() string {
@@ -8637,7 +9030,7 @@ type QuotaList struct {
 
 func (x *QuotaList) Reset() {
 	*x = QuotaList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[108]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8649,7 +9042,7 @@ func (x *QuotaList) String() string {
 func (*QuotaList) ProtoMessage() {}
 
 func (x *QuotaList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[108]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8662,7 +9055,7 @@ func (x *QuotaList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QuotaList.ProtoReflect.Descriptor instead.
 func (*QuotaList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{108}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *QuotaList) GetQuotas() []*QuotaInfo {
@@ -8778,7 +9171,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\"[\n" +
 	"\vCreateQueue\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x128\n" +
-	"\bsettings\x18\x02 \x01(\v2\x1c.fastqueue.fsm.QueueSettingsR\bsettings\"\xa0\x10\n" +
+	"\bsettings\x18\x02 \x01(\v2\x1c.fastqueue.fsm.QueueSettingsR\bsettings\"\xe2\x10\n" +
 	"\vUpdateQueue\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\"\n" +
 	"\n" +
@@ -8822,8 +9215,9 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"liftPauses\x12\x1d\n" +
 	"\aedition\x18\" \x01(\rH\x19R\aedition\x88\x01\x01\x12\"\n" +
 	"\n" +
-	"limited_by\x18# \x01(\tH\x1aR\tlimitedBy\x88\x01\x01\x12/\n" +
-	"\rinterruptible\x18$ \x01(\rB\x04\x88\xb5\x18\aH\x1bR\rinterruptible\x88\x01\x01B\r\n" +
+	"limited_by\x18# \x01(\tH\x1aR\tlimitedBy\x88\x01\x01\x12.\n" +
+	"\rmax_schedules\x18- \x01(\rB\x04\x88\xb5\x18\aH\x1bR\fmaxSchedules\x88\x01\x01\x12/\n" +
+	"\rinterruptible\x18$ \x01(\rB\x04\x88\xb5\x18\aH\x1cR\rinterruptible\x88\x01\x01B\r\n" +
 	"\v_max_lengthB\x17\n" +
 	"\x15_visibility_timeout_sB\x0f\n" +
 	"\r_max_attemptsB\x10\n" +
@@ -8854,6 +9248,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\n" +
 	"\b_editionB\r\n" +
 	"\v_limited_byB\x10\n" +
+	"\x0e_max_schedulesB\x10\n" +
 	"\x0e_interruptible\"!\n" +
 	"\tTopicList\x12\x14\n" +
 	"\x05names\x18\x01 \x03(\tR\x05names\"!\n" +
@@ -8918,14 +9313,34 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\bschedule\x18\x01 \x01(\v2\x1d.fastqueue.fsm.admin.ScheduleR\bschedule\x12#\n" +
 	"\rextended_cron\x18\x02 \x01(\bR\fextendedCron\"$\n" +
 	"\x0eDeleteSchedule\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\"Z\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"z\n" +
 	"\fFireSchedule\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1d\n" +
 	"\n" +
 	"planned_ms\x18\x02 \x01(\x03R\tplannedMs\x12\x17\n" +
-	"\anext_ms\x18\x03 \x01(\x03R\x06nextMs\")\n" +
+	"\anext_ms\x18\x03 \x01(\x03R\x06nextMs\x12\x1e\n" +
+	"\aplanned\x18\x04 \x01(\tB\x04\x88\xb5\x18\aR\aplanned\"r\n" +
+	"\x13PutCustomerSchedule\x12\x1a\n" +
+	"\x05queue\x18\x01 \x01(\tB\x04\x88\xb5\x18\aR\x05queue\x12?\n" +
+	"\bschedule\x18\x02 \x01(\v2\x1d.fastqueue.fsm.admin.ScheduleB\x04\x88\xb5\x18\aR\bschedule\"i\n" +
+	"\x17DeleteCustomerSchedules\x12\x1a\n" +
+	"\x05queue\x18\x01 \x01(\tB\x04\x88\xb5\x18\aR\x05queue\x12\x16\n" +
+	"\x03ids\x18\x02 \x03(\tB\x04\x88\xb5\x18\aR\x03ids\x12\x1a\n" +
+	"\x05group\x18\x03 \x01(\tB\x04\x88\xb5\x18\aR\x05group\"T\n" +
+	"\x15FireCustomerSchedules\x12;\n" +
+	"\afirings\x18\x01 \x03(\v2\x1b.fastqueue.fsm.admin.FiringB\x04\x88\xb5\x18\aR\afirings\"\xfa\x01\n" +
+	"\x06Firing\x12\x1a\n" +
+	"\x05queue\x18\x01 \x01(\x04B\x04\x88\xb5\x18\aR\x05queue\x12\x16\n" +
+	"\x03ids\x18\x02 \x03(\tB\x04\x88\xb5\x18\aR\x03ids\x12\x18\n" +
+	"\x04cron\x18\x03 \x01(\tB\x04\x88\xb5\x18\aR\x04cron\x12!\n" +
+	"\ttime_zone\x18\x04 \x01(\tB\x04\x88\xb5\x18\aR\btimeZone\x12\x1b\n" +
+	"\x06due_ms\x18\x05 \x01(\x03B\x04\x88\xb5\x18\aR\x05dueMs\x12#\n" +
+	"\n" +
+	"planned_ms\x18\x06 \x01(\x03B\x04\x88\xb5\x18\aR\tplannedMs\x12\x1e\n" +
+	"\aplanned\x18\a \x01(\tB\x04\x88\xb5\x18\aR\aplanned\x12\x1d\n" +
+	"\anext_ms\x18\b \x01(\x03B\x04\x88\xb5\x18\aR\x06nextMs\")\n" +
 	"\x11RegisteredSession\x12\x14\n" +
-	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\"\x90\r\n" +
+	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\"\xfc\r\n" +
 	"\x05Query\x126\n" +
 	"\tprincipal\x18\x01 \x01(\v2\x18.fastqueue.fsm.PrincipalR\tprincipal\x12\x17\n" +
 	"\await_ms\x18\x02 \x01(\x03R\x06waitMs\x129\n" +
@@ -8958,7 +9373,8 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x13check_schedule_name\x18\x1d \x01(\v2&.fastqueue.fsm.admin.CheckScheduleNameH\x00R\x11checkScheduleName\x12<\n" +
 	"\tfind_jobs\x18\x1e \x01(\v2\x1d.fastqueue.fsm.admin.FindJobsH\x00R\bfindJobs\x12B\n" +
 	"\vlist_quotas\x18\x1f \x01(\v2\x1f.fastqueue.fsm.admin.ListQuotasH\x00R\n" +
-	"listQuotas\x12K\n" +
+	"listQuotas\x12j\n" +
+	"\x17list_customer_schedules\x18- \x01(\v2*.fastqueue.fsm.admin.ListCustomerSchedulesB\x04\x88\xb5\x18\aH\x00R\x15listCustomerSchedules\x12K\n" +
 	"\fcount_losses\x18  \x01(\v2 .fastqueue.fsm.admin.CountLossesB\x04\x88\xb5\x18\aH\x00R\vcountLossesB\x04\n" +
 	"\x02op\"\x1d\n" +
 	"\aGetUser\x12\x12\n" +
@@ -8987,7 +9403,13 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\rListSchedules\x12\x14\n" +
 	"\x05after\x18\x01 \x01(\tR\x05after\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\x12\x12\n" +
-	"\x04name\x18\x03 \x01(\tR\x04name\"'\n" +
+	"\x04name\x18\x03 \x01(\tR\x04name\"\x9d\x01\n" +
+	"\x15ListCustomerSchedules\x12\x1a\n" +
+	"\x05queue\x18\x01 \x01(\tB\x04\x88\xb5\x18\aR\x05queue\x12\x14\n" +
+	"\x02id\x18\x02 \x01(\tB\x04\x88\xb5\x18\aR\x02id\x12\x1a\n" +
+	"\x05group\x18\x03 \x01(\tB\x04\x88\xb5\x18\aR\x05group\x12\x1a\n" +
+	"\x05after\x18\x04 \x01(\tB\x04\x88\xb5\x18\aR\x05after\x12\x1a\n" +
+	"\x05limit\x18\x05 \x01(\rB\x04\x88\xb5\x18\aR\x05limit\"'\n" +
 	"\x11CheckScheduleName\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"\x1e\n" +
 	"\bGetQueue\x12\x12\n" +
@@ -9126,10 +9548,11 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x06leased\x18\x03 \x01(\x04R\x06leased\x12\x1b\n" +
 	"\toldest_ms\x18\x04 \x01(\x03R\boldestMs\x12(\n" +
 	"\x10limited_until_ms\x18\x05 \x01(\x03R\x0elimitedUntilMs\x12-\n" +
-	"\x05pause\x18\x06 \x01(\v2\x17.fastqueue.fsm.JobPauseR\x05pause\"_\n" +
+	"\x05pause\x18\x06 \x01(\v2\x17.fastqueue.fsm.JobPauseR\x05pause\"y\n" +
 	"\fScheduleList\x12;\n" +
 	"\tschedules\x18\x01 \x03(\v2\x1d.fastqueue.fsm.admin.ScheduleR\tschedules\x12\x12\n" +
-	"\x04more\x18\x02 \x01(\bR\x04more\"\xa4\x03\n" +
+	"\x04more\x18\x02 \x01(\bR\x04more\x12\x18\n" +
+	"\x04next\x18\x03 \x01(\tB\x04\x88\xb5\x18\aR\x04next\"\xa4\x03\n" +
 	"\bSchedule\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04cron\x18\x02 \x01(\tR\x04cron\x12\x1b\n" +
@@ -9210,8 +9633,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\fsigning_keys\x18\x01 \x03(\v2\x1f.fastqueue.fsm.admin.SigningKeyR\vsigningKeys\x12\x1f\n" +
 	"\vreceipt_key\x18\x02 \x01(\fR\n" +
 	"receiptKey\x129\n" +
-	"\tjoin_keys\x18\x03 \x03(\v2\x1c.fastqueue.fsm.admin.JoinKeyR\bjoinKeys\"\xb0\n" +
-	"\n" +
+	"\tjoin_keys\x18\x03 \x03(\v2\x1c.fastqueue.fsm.admin.JoinKeyR\bjoinKeys\"\x86\v\n" +
 	"\tQueueInfo\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x128\n" +
 	"\bsettings\x18\x02 \x01(\v2\x1c.fastqueue.fsm.QueueSettingsR\bsettings\x12\x14\n" +
@@ -9253,7 +9675,9 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x10failing_since_ms\x18\x1f \x01(\x03R\x0efailingSinceMs\x12:\n" +
 	"\alimiter\x18  \x01(\v2 .fastqueue.fsm.admin.LimiterInfoR\alimiter\x12-\n" +
 	"\x0fself_registered\x18! \x01(\bB\x04\x88\xb5\x18\aR\x0eselfRegistered\x12\"\n" +
-	"\tuntrusted\x18\" \x01(\bB\x04\x88\xb5\x18\aR\tuntrusted\x12\x1e\n" +
+	"\tuntrusted\x18\" \x01(\bB\x04\x88\xb5\x18\aR\tuntrusted\x12\"\n" +
+	"\tschedules\x18- \x01(\x04B\x04\x88\xb5\x18\aR\tschedules\x120\n" +
+	"\x11first_schedule_ms\x18. \x01(\x03B\x04\x88\xb5\x18\aR\x0ffirstScheduleMs\x12\x1e\n" +
 	"\akeyless\x18( \x01(\bB\x04\x88\xb5\x18\aR\akeylessB\r\n" +
 	"\v_long_polls\"\xe5\x01\n" +
 	"\vLimiterInfo\x12\x16\n" +
@@ -9490,283 +9914,291 @@ func file_fsm_fsmpb_admin_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_fsmpb_admin_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_fsm_fsmpb_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 109)
+var file_fsm_fsmpb_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 114)
 var file_fsm_fsmpb_admin_proto_goTypes = []any{
-	(TaskStatus)(0),           // 0: fastqueue.fsm.admin.TaskStatus
-	(*RegisterSession)(nil),   // 1: fastqueue.fsm.admin.RegisterSession
-	(*Tick)(nil),              // 2: fastqueue.fsm.admin.Tick
-	(*InitCluster)(nil),       // 3: fastqueue.fsm.admin.InitCluster
-	(*PutMember)(nil),         // 4: fastqueue.fsm.admin.PutMember
-	(*RemoveMember)(nil),      // 5: fastqueue.fsm.admin.RemoveMember
-	(*RaiseLevel)(nil),        // 6: fastqueue.fsm.admin.RaiseLevel
-	(*PauseCluster)(nil),      // 7: fastqueue.fsm.admin.PauseCluster
-	(*Authorize)(nil),         // 8: fastqueue.fsm.admin.Authorize
-	(*Origin)(nil),            // 9: fastqueue.fsm.admin.Origin
-	(*PutJoinKey)(nil),        // 10: fastqueue.fsm.admin.PutJoinKey
-	(*RemoveJoinKey)(nil),     // 11: fastqueue.fsm.admin.RemoveJoinKey
-	(*RotateKeys)(nil),        // 12: fastqueue.fsm.admin.RotateKeys
-	(*RegisterUser)(nil),      // 13: fastqueue.fsm.admin.RegisterUser
-	(*Login)(nil),             // 14: fastqueue.fsm.admin.Login
-	(*RefreshToken)(nil),      // 15: fastqueue.fsm.admin.RefreshToken
-	(*ChangePassword)(nil),    // 16: fastqueue.fsm.admin.ChangePassword
-	(*DeleteUser)(nil),        // 17: fastqueue.fsm.admin.DeleteUser
-	(*Logout)(nil),            // 18: fastqueue.fsm.admin.Logout
-	(*SetRights)(nil),         // 19: fastqueue.fsm.admin.SetRights
-	(*ResetPassword)(nil),     // 20: fastqueue.fsm.admin.ResetPassword
-	(*CreateAPIKey)(nil),      // 21: fastqueue.fsm.admin.CreateAPIKey
-	(*UpdateAPIKey)(nil),      // 22: fastqueue.fsm.admin.UpdateAPIKey
-	(*DeleteAPIKey)(nil),      // 23: fastqueue.fsm.admin.DeleteAPIKey
-	(*RecordKeyUse)(nil),      // 24: fastqueue.fsm.admin.RecordKeyUse
-	(*CreateQueue)(nil),       // 25: fastqueue.fsm.admin.CreateQueue
-	(*UpdateQueue)(nil),       // 26: fastqueue.fsm.admin.UpdateQueue
-	(*TopicList)(nil),         // 27: fastqueue.fsm.admin.TopicList
-	(*DeleteIdleQueue)(nil),   // 28: fastqueue.fsm.admin.DeleteIdleQueue
-	(*DeleteQueue)(nil),       // 29: fastqueue.fsm.admin.DeleteQueue
-	(*PurgeQueue)(nil),        // 30: fastqueue.fsm.admin.PurgeQueue
-	(*CountLosses)(nil),       // 31: fastqueue.fsm.admin.CountLosses
-	(*Losses)(nil),            // 32: fastqueue.fsm.admin.Losses
-	(*TrimFinished)(nil),      // 33: fastqueue.fsm.admin.TrimFinished
-	(*CreateTask)(nil),        // 34: fastqueue.fsm.admin.CreateTask
-	(*StepTask)(nil),          // 35: fastqueue.fsm.admin.StepTask
-	(*UpdateTask)(nil),        // 36: fastqueue.fsm.admin.UpdateTask
-	(*CancelTask)(nil),        // 37: fastqueue.fsm.admin.CancelTask
-	(*CreateSchedule)(nil),    // 38: fastqueue.fsm.admin.CreateSchedule
-	(*UpdateSchedule)(nil),    // 39: fastqueue.fsm.admin.UpdateSchedule
-	(*DeleteSchedule)(nil),    // 40: fastqueue.fsm.admin.DeleteSchedule
-	(*FireSchedule)(nil),      // 41: fastqueue.fsm.admin.FireSchedule
-	(*RegisteredSession)(nil), // 42: fastqueue.fsm.admin.RegisteredSession
-	(*Query)(nil),             // 43: fastqueue.fsm.admin.Query
-	(*GetUser)(nil),           // 44: fastqueue.fsm.admin.GetUser
-	(*CheckLeases)(nil),       // 45: fastqueue.fsm.admin.CheckLeases
-	(*LostLeases)(nil),        // 46: fastqueue.fsm.admin.LostLeases
-	(*ListQueues)(nil),        // 47: fastqueue.fsm.admin.ListQueues
-	(*ListGroups)(nil),        // 48: fastqueue.fsm.admin.ListGroups
-	(*ListSchedules)(nil),     // 49: fastqueue.fsm.admin.ListSchedules
-	(*CheckScheduleName)(nil), // 50: fastqueue.fsm.admin.CheckScheduleName
-	(*GetQueue)(nil),          // 51: fastqueue.fsm.admin.GetQueue
-	(*GetKeys)(nil),           // 52: fastqueue.fsm.admin.GetKeys
-	(*CheckBackup)(nil),       // 53: fastqueue.fsm.admin.CheckBackup
-	(*CheckPrincipal)(nil),    // 54: fastqueue.fsm.admin.CheckPrincipal
-	(*Caller)(nil),            // 55: fastqueue.fsm.admin.Caller
-	(*ListUsers)(nil),         // 56: fastqueue.fsm.admin.ListUsers
-	(*ListAPIKeys)(nil),       // 57: fastqueue.fsm.admin.ListAPIKeys
-	(*ListJoinKeys)(nil),      // 58: fastqueue.fsm.admin.ListJoinKeys
-	(*ListTasks)(nil),         // 59: fastqueue.fsm.admin.ListTasks
-	(*FindAPIKey)(nil),        // 60: fastqueue.fsm.admin.FindAPIKey
-	(*ListAudit)(nil),         // 61: fastqueue.fsm.admin.ListAudit
-	(*PeekMessages)(nil),      // 62: fastqueue.fsm.admin.PeekMessages
-	(*FindJobs)(nil),          // 63: fastqueue.fsm.admin.FindJobs
-	(*FoundJobs)(nil),         // 64: fastqueue.fsm.admin.FoundJobs
-	(*MessageFilter)(nil),     // 65: fastqueue.fsm.admin.MessageFilter
-	(*PeekPosition)(nil),      // 66: fastqueue.fsm.admin.PeekPosition
-	(*QueryResult)(nil),       // 67: fastqueue.fsm.admin.QueryResult
-	(*UserList)(nil),          // 68: fastqueue.fsm.admin.UserList
-	(*APIKeyList)(nil),        // 69: fastqueue.fsm.admin.APIKeyList
-	(*JoinKeyList)(nil),       // 70: fastqueue.fsm.admin.JoinKeyList
-	(*TaskList)(nil),          // 71: fastqueue.fsm.admin.TaskList
-	(*GroupList)(nil),         // 72: fastqueue.fsm.admin.GroupList
-	(*GroupInfo)(nil),         // 73: fastqueue.fsm.admin.GroupInfo
-	(*ScheduleList)(nil),      // 74: fastqueue.fsm.admin.ScheduleList
-	(*Schedule)(nil),          // 75: fastqueue.fsm.admin.Schedule
-	(*AuditList)(nil),         // 76: fastqueue.fsm.admin.AuditList
-	(*PeekResult)(nil),        // 77: fastqueue.fsm.admin.PeekResult
-	(*WaitReason)(nil),        // 78: fastqueue.fsm.admin.WaitReason
-	(*PeekedMessage)(nil),     // 79: fastqueue.fsm.admin.PeekedMessage
-	(*QueueList)(nil),         // 80: fastqueue.fsm.admin.QueueList
-	(*Keys)(nil),              // 81: fastqueue.fsm.admin.Keys
-	(*QueueInfo)(nil),         // 82: fastqueue.fsm.admin.QueueInfo
-	(*LimiterInfo)(nil),       // 83: fastqueue.fsm.admin.LimiterInfo
-	(*LimiterMember)(nil),     // 84: fastqueue.fsm.admin.LimiterMember
-	(*HungJobs)(nil),          // 85: fastqueue.fsm.admin.HungJobs
-	(*Blocker)(nil),           // 86: fastqueue.fsm.admin.Blocker
-	(*Subscriber)(nil),        // 87: fastqueue.fsm.admin.Subscriber
-	(*QueueNeeds)(nil),        // 88: fastqueue.fsm.admin.QueueNeeds
-	(*Task)(nil),              // 89: fastqueue.fsm.admin.Task
-	(*Cluster)(nil),           // 90: fastqueue.fsm.admin.Cluster
-	(*JoinKey)(nil),           // 91: fastqueue.fsm.admin.JoinKey
-	(*SigningKey)(nil),        // 92: fastqueue.fsm.admin.SigningKey
-	(*Member)(nil),            // 93: fastqueue.fsm.admin.Member
-	(*User)(nil),              // 94: fastqueue.fsm.admin.User
-	(*APIKey)(nil),            // 95: fastqueue.fsm.admin.APIKey
-	(*Issuer)(nil),            // 96: fastqueue.fsm.admin.Issuer
-	(*IssuerRule)(nil),        // 97: fastqueue.fsm.admin.IssuerRule
-	(*DeleteIssuer)(nil),      // 98: fastqueue.fsm.admin.DeleteIssuer
-	(*ListIssuers)(nil),       // 99: fastqueue.fsm.admin.ListIssuers
-	(*IssuerList)(nil),        // 100: fastqueue.fsm.admin.IssuerList
-	(*TokenFamily)(nil),       // 101: fastqueue.fsm.admin.TokenFamily
-	(*Rotation)(nil),          // 102: fastqueue.fsm.admin.Rotation
-	(*AuditRecord)(nil),       // 103: fastqueue.fsm.admin.AuditRecord
-	(*Quota)(nil),             // 104: fastqueue.fsm.admin.Quota
-	(*PutQuota)(nil),          // 105: fastqueue.fsm.admin.PutQuota
-	(*DeleteQuota)(nil),       // 106: fastqueue.fsm.admin.DeleteQuota
-	(*ListQuotas)(nil),        // 107: fastqueue.fsm.admin.ListQuotas
-	(*QuotaInfo)(nil),         // 108: fastqueue.fsm.admin.QuotaInfo
-	(*QuotaList)(nil),         // 109: fastqueue.fsm.admin.QuotaList
-	(*Right)(nil),             // 110: fastqueue.fsm.Right
-	(*Principal)(nil),         // 111: fastqueue.fsm.Principal
-	(*QueueSettings)(nil),     // 112: fastqueue.fsm.QueueSettings
-	(*Tag)(nil),               // 113: fastqueue.fsm.Tag
-	(*MessageReturn)(nil),     // 114: fastqueue.fsm.MessageReturn
-	(*Cancel)(nil),            // 115: fastqueue.fsm.Cancel
-	(*SignalMessage)(nil),     // 116: fastqueue.fsm.SignalMessage
-	(*ListSets)(nil),          // 117: fastqueue.fsm.admin.ListSets
-	(*GetSet)(nil),            // 118: fastqueue.fsm.admin.GetSet
-	(*Receipt)(nil),           // 119: fastqueue.fsm.Receipt
-	(MessageState)(0),         // 120: fastqueue.fsm.MessageState
-	(*Attribute)(nil),         // 121: fastqueue.fsm.Attribute
-	(*Error)(nil),             // 122: fastqueue.fsm.Error
-	(*SetList)(nil),           // 123: fastqueue.fsm.admin.SetList
-	(*Set)(nil),               // 124: fastqueue.fsm.admin.Set
-	(*JobPause)(nil),          // 125: fastqueue.fsm.JobPause
-	(*NewMessage)(nil),        // 126: fastqueue.fsm.NewMessage
-	(*OutputChunk)(nil),       // 127: fastqueue.fsm.OutputChunk
-	(*Message)(nil),           // 128: fastqueue.fsm.Message
-	(*Failure)(nil),           // 129: fastqueue.fsm.Failure
-	(*Waiting)(nil),           // 130: fastqueue.fsm.Waiting
-	(*Step)(nil),              // 131: fastqueue.fsm.Step
-	(*Stop)(nil),              // 132: fastqueue.fsm.Stop
-	(*Rollback)(nil),          // 133: fastqueue.fsm.Rollback
-	(*QueueTopics)(nil),       // 134: fastqueue.fsm.QueueTopics
-	(*Burst)(nil),             // 135: fastqueue.fsm.Burst
-	(*Warning)(nil),           // 136: fastqueue.fsm.Warning
+	(TaskStatus)(0),                 // 0: fastqueue.fsm.admin.TaskStatus
+	(*RegisterSession)(nil),         // 1: fastqueue.fsm.admin.RegisterSession
+	(*Tick)(nil),                    // 2: fastqueue.fsm.admin.Tick
+	(*InitCluster)(nil),             // 3: fastqueue.fsm.admin.InitCluster
+	(*PutMember)(nil),               // 4: fastqueue.fsm.admin.PutMember
+	(*RemoveMember)(nil),            // 5: fastqueue.fsm.admin.RemoveMember
+	(*RaiseLevel)(nil),              // 6: fastqueue.fsm.admin.RaiseLevel
+	(*PauseCluster)(nil),            // 7: fastqueue.fsm.admin.PauseCluster
+	(*Authorize)(nil),               // 8: fastqueue.fsm.admin.Authorize
+	(*Origin)(nil),                  // 9: fastqueue.fsm.admin.Origin
+	(*PutJoinKey)(nil),              // 10: fastqueue.fsm.admin.PutJoinKey
+	(*RemoveJoinKey)(nil),           // 11: fastqueue.fsm.admin.RemoveJoinKey
+	(*RotateKeys)(nil),              // 12: fastqueue.fsm.admin.RotateKeys
+	(*RegisterUser)(nil),            // 13: fastqueue.fsm.admin.RegisterUser
+	(*Login)(nil),                   // 14: fastqueue.fsm.admin.Login
+	(*RefreshToken)(nil),            // 15: fastqueue.fsm.admin.RefreshToken
+	(*ChangePassword)(nil),          // 16: fastqueue.fsm.admin.ChangePassword
+	(*DeleteUser)(nil),              // 17: fastqueue.fsm.admin.DeleteUser
+	(*Logout)(nil),                  // 18: fastqueue.fsm.admin.Logout
+	(*SetRights)(nil),               // 19: fastqueue.fsm.admin.SetRights
+	(*ResetPassword)(nil),           // 20: fastqueue.fsm.admin.ResetPassword
+	(*CreateAPIKey)(nil),            // 21: fastqueue.fsm.admin.CreateAPIKey
+	(*UpdateAPIKey)(nil),            // 22: fastqueue.fsm.admin.UpdateAPIKey
+	(*DeleteAPIKey)(nil),            // 23: fastqueue.fsm.admin.DeleteAPIKey
+	(*RecordKeyUse)(nil),            // 24: fastqueue.fsm.admin.RecordKeyUse
+	(*CreateQueue)(nil),             // 25: fastqueue.fsm.admin.CreateQueue
+	(*UpdateQueue)(nil),             // 26: fastqueue.fsm.admin.UpdateQueue
+	(*TopicList)(nil),               // 27: fastqueue.fsm.admin.TopicList
+	(*DeleteIdleQueue)(nil),         // 28: fastqueue.fsm.admin.DeleteIdleQueue
+	(*DeleteQueue)(nil),             // 29: fastqueue.fsm.admin.DeleteQueue
+	(*PurgeQueue)(nil),              // 30: fastqueue.fsm.admin.PurgeQueue
+	(*CountLosses)(nil),             // 31: fastqueue.fsm.admin.CountLosses
+	(*Losses)(nil),                  // 32: fastqueue.fsm.admin.Losses
+	(*TrimFinished)(nil),            // 33: fastqueue.fsm.admin.TrimFinished
+	(*CreateTask)(nil),              // 34: fastqueue.fsm.admin.CreateTask
+	(*StepTask)(nil),                // 35: fastqueue.fsm.admin.StepTask
+	(*UpdateTask)(nil),              // 36: fastqueue.fsm.admin.UpdateTask
+	(*CancelTask)(nil),              // 37: fastqueue.fsm.admin.CancelTask
+	(*CreateSchedule)(nil),          // 38: fastqueue.fsm.admin.CreateSchedule
+	(*UpdateSchedule)(nil),          // 39: fastqueue.fsm.admin.UpdateSchedule
+	(*DeleteSchedule)(nil),          // 40: fastqueue.fsm.admin.DeleteSchedule
+	(*FireSchedule)(nil),            // 41: fastqueue.fsm.admin.FireSchedule
+	(*PutCustomerSchedule)(nil),     // 42: fastqueue.fsm.admin.PutCustomerSchedule
+	(*DeleteCustomerSchedules)(nil), // 43: fastqueue.fsm.admin.DeleteCustomerSchedules
+	(*FireCustomerSchedules)(nil),   // 44: fastqueue.fsm.admin.FireCustomerSchedules
+	(*Firing)(nil),                  // 45: fastqueue.fsm.admin.Firing
+	(*RegisteredSession)(nil),       // 46: fastqueue.fsm.admin.RegisteredSession
+	(*Query)(nil),                   // 47: fastqueue.fsm.admin.Query
+	(*GetUser)(nil),                 // 48: fastqueue.fsm.admin.GetUser
+	(*CheckLeases)(nil),             // 49: fastqueue.fsm.admin.CheckLeases
+	(*LostLeases)(nil),              // 50: fastqueue.fsm.admin.LostLeases
+	(*ListQueues)(nil),              // 51: fastqueue.fsm.admin.ListQueues
+	(*ListGroups)(nil),              // 52: fastqueue.fsm.admin.ListGroups
+	(*ListSchedules)(nil),           // 53: fastqueue.fsm.admin.ListSchedules
+	(*ListCustomerSchedules)(nil),   // 54: fastqueue.fsm.admin.ListCustomerSchedules
+	(*CheckScheduleName)(nil),       // 55: fastqueue.fsm.admin.CheckScheduleName
+	(*GetQueue)(nil),                // 56: fastqueue.fsm.admin.GetQueue
+	(*GetKeys)(nil),                 // 57: fastqueue.fsm.admin.GetKeys
+	(*CheckBackup)(nil),             // 58: fastqueue.fsm.admin.CheckBackup
+	(*CheckPrincipal)(nil),          // 59: fastqueue.fsm.admin.CheckPrincipal
+	(*Caller)(nil),                  // 60: fastqueue.fsm.admin.Caller
+	(*ListUsers)(nil),               // 61: fastqueue.fsm.admin.ListUsers
+	(*ListAPIKeys)(nil),             // 62: fastqueue.fsm.admin.ListAPIKeys
+	(*ListJoinKeys)(nil),            // 63: fastqueue.fsm.admin.ListJoinKeys
+	(*ListTasks)(nil),               // 64: fastqueue.fsm.admin.ListTasks
+	(*FindAPIKey)(nil),              // 65: fastqueue.fsm.admin.FindAPIKey
+	(*ListAudit)(nil),               // 66: fastqueue.fsm.admin.ListAudit
+	(*PeekMessages)(nil),            // 67: fastqueue.fsm.admin.PeekMessages
+	(*FindJobs)(nil),                // 68: fastqueue.fsm.admin.FindJobs
+	(*FoundJobs)(nil),               // 69: fastqueue.fsm.admin.FoundJobs
+	(*MessageFilter)(nil),           // 70: fastqueue.fsm.admin.MessageFilter
+	(*PeekPosition)(nil),            // 71: fastqueue.fsm.admin.PeekPosition
+	(*QueryResult)(nil),             // 72: fastqueue.fsm.admin.QueryResult
+	(*UserList)(nil),                // 73: fastqueue.fsm.admin.UserList
+	(*APIKeyList)(nil),              // 74: fastqueue.fsm.admin.APIKeyList
+	(*JoinKeyList)(nil),             // 75: fastqueue.fsm.admin.JoinKeyList
+	(*TaskList)(nil),                // 76: fastqueue.fsm.admin.TaskList
+	(*GroupList)(nil),               // 77: fastqueue.fsm.admin.GroupList
+	(*GroupInfo)(nil),               // 78: fastqueue.fsm.admin.GroupInfo
+	(*ScheduleList)(nil),            // 79: fastqueue.fsm.admin.ScheduleList
+	(*Schedule)(nil),                // 80: fastqueue.fsm.admin.Schedule
+	(*AuditList)(nil),               // 81: fastqueue.fsm.admin.AuditList
+	(*PeekResult)(nil),              // 82: fastqueue.fsm.admin.PeekResult
+	(*WaitReason)(nil),              // 83: fastqueue.fsm.admin.WaitReason
+	(*PeekedMessage)(nil),           // 84: fastqueue.fsm.admin.PeekedMessage
+	(*QueueList)(nil),               // 85: fastqueue.fsm.admin.QueueList
+	(*Keys)(nil),                    // 86: fastqueue.fsm.admin.Keys
+	(*QueueInfo)(nil),               // 87: fastqueue.fsm.admin.QueueInfo
+	(*LimiterInfo)(nil),             // 88: fastqueue.fsm.admin.LimiterInfo
+	(*LimiterMember)(nil),           // 89: fastqueue.fsm.admin.LimiterMember
+	(*HungJobs)(nil),                // 90: fastqueue.fsm.admin.HungJobs
+	(*Blocker)(nil),                 // 91: fastqueue.fsm.admin.Blocker
+	(*Subscriber)(nil),              // 92: fastqueue.fsm.admin.Subscriber
+	(*QueueNeeds)(nil),              // 93: fastqueue.fsm.admin.QueueNeeds
+	(*Task)(nil),                    // 94: fastqueue.fsm.admin.Task
+	(*Cluster)(nil),                 // 95: fastqueue.fsm.admin.Cluster
+	(*JoinKey)(nil),                 // 96: fastqueue.fsm.admin.JoinKey
+	(*SigningKey)(nil),              // 97: fastqueue.fsm.admin.SigningKey
+	(*Member)(nil),                  // 98: fastqueue.fsm.admin.Member
+	(*User)(nil),                    // 99: fastqueue.fsm.admin.User
+	(*APIKey)(nil),                  // 100: fastqueue.fsm.admin.APIKey
+	(*Issuer)(nil),                  // 101: fastqueue.fsm.admin.Issuer
+	(*IssuerRule)(nil),              // 102: fastqueue.fsm.admin.IssuerRule
+	(*DeleteIssuer)(nil),            // 103: fastqueue.fsm.admin.DeleteIssuer
+	(*ListIssuers)(nil),             // 104: fastqueue.fsm.admin.ListIssuers
+	(*IssuerList)(nil),              // 105: fastqueue.fsm.admin.IssuerList
+	(*TokenFamily)(nil),             // 106: fastqueue.fsm.admin.TokenFamily
+	(*Rotation)(nil),                // 107: fastqueue.fsm.admin.Rotation
+	(*AuditRecord)(nil),             // 108: fastqueue.fsm.admin.AuditRecord
+	(*Quota)(nil),                   // 109: fastqueue.fsm.admin.Quota
+	(*PutQuota)(nil),                // 110: fastqueue.fsm.admin.PutQuota
+	(*DeleteQuota)(nil),             // 111: fastqueue.fsm.admin.DeleteQuota
+	(*ListQuotas)(nil),              // 112: fastqueue.fsm.admin.ListQuotas
+	(*QuotaInfo)(nil),               // 113: fastqueue.fsm.admin.QuotaInfo
+	(*QuotaList)(nil),               // 114: fastqueue.fsm.admin.QuotaList
+	(*Right)(nil),                   // 115: fastqueue.fsm.Right
+	(*Principal)(nil),               // 116: fastqueue.fsm.Principal
+	(*QueueSettings)(nil),           // 117: fastqueue.fsm.QueueSettings
+	(*Tag)(nil),                     // 118: fastqueue.fsm.Tag
+	(*MessageReturn)(nil),           // 119: fastqueue.fsm.MessageReturn
+	(*Cancel)(nil),                  // 120: fastqueue.fsm.Cancel
+	(*SignalMessage)(nil),           // 121: fastqueue.fsm.SignalMessage
+	(*ListSets)(nil),                // 122: fastqueue.fsm.admin.ListSets
+	(*GetSet)(nil),                  // 123: fastqueue.fsm.admin.GetSet
+	(*Receipt)(nil),                 // 124: fastqueue.fsm.Receipt
+	(MessageState)(0),               // 125: fastqueue.fsm.MessageState
+	(*Attribute)(nil),               // 126: fastqueue.fsm.Attribute
+	(*Error)(nil),                   // 127: fastqueue.fsm.Error
+	(*SetList)(nil),                 // 128: fastqueue.fsm.admin.SetList
+	(*Set)(nil),                     // 129: fastqueue.fsm.admin.Set
+	(*JobPause)(nil),                // 130: fastqueue.fsm.JobPause
+	(*NewMessage)(nil),              // 131: fastqueue.fsm.NewMessage
+	(*OutputChunk)(nil),             // 132: fastqueue.fsm.OutputChunk
+	(*Message)(nil),                 // 133: fastqueue.fsm.Message
+	(*Failure)(nil),                 // 134: fastqueue.fsm.Failure
+	(*Waiting)(nil),                 // 135: fastqueue.fsm.Waiting
+	(*Step)(nil),                    // 136: fastqueue.fsm.Step
+	(*Stop)(nil),                    // 137: fastqueue.fsm.Stop
+	(*Rollback)(nil),                // 138: fastqueue.fsm.Rollback
+	(*QueueTopics)(nil),             // 139: fastqueue.fsm.QueueTopics
+	(*Burst)(nil),                   // 140: fastqueue.fsm.Burst
+	(*Warning)(nil),                 // 141: fastqueue.fsm.Warning
 }
 var file_fsm_fsmpb_admin_proto_depIdxs = []int32{
-	90,  // 0: fastqueue.fsm.admin.InitCluster.cluster:type_name -> fastqueue.fsm.admin.Cluster
-	81,  // 1: fastqueue.fsm.admin.InitCluster.keys:type_name -> fastqueue.fsm.admin.Keys
-	93,  // 2: fastqueue.fsm.admin.InitCluster.member:type_name -> fastqueue.fsm.admin.Member
-	93,  // 3: fastqueue.fsm.admin.PutMember.member:type_name -> fastqueue.fsm.admin.Member
-	110, // 4: fastqueue.fsm.admin.Authorize.right:type_name -> fastqueue.fsm.Right
-	91,  // 5: fastqueue.fsm.admin.PutJoinKey.join_key:type_name -> fastqueue.fsm.admin.JoinKey
-	92,  // 6: fastqueue.fsm.admin.RotateKeys.signing_key:type_name -> fastqueue.fsm.admin.SigningKey
-	91,  // 7: fastqueue.fsm.admin.RotateKeys.join_key:type_name -> fastqueue.fsm.admin.JoinKey
-	110, // 8: fastqueue.fsm.admin.RegisterUser.can:type_name -> fastqueue.fsm.Right
-	111, // 9: fastqueue.fsm.admin.Login.user:type_name -> fastqueue.fsm.Principal
-	111, // 10: fastqueue.fsm.admin.ChangePassword.user:type_name -> fastqueue.fsm.Principal
-	111, // 11: fastqueue.fsm.admin.DeleteUser.user:type_name -> fastqueue.fsm.Principal
-	110, // 12: fastqueue.fsm.admin.SetRights.can:type_name -> fastqueue.fsm.Right
-	110, // 13: fastqueue.fsm.admin.CreateAPIKey.can:type_name -> fastqueue.fsm.Right
-	110, // 14: fastqueue.fsm.admin.UpdateAPIKey.can:type_name -> fastqueue.fsm.Right
-	112, // 15: fastqueue.fsm.admin.CreateQueue.settings:type_name -> fastqueue.fsm.QueueSettings
-	113, // 16: fastqueue.fsm.admin.UpdateQueue.tags:type_name -> fastqueue.fsm.Tag
-	113, // 17: fastqueue.fsm.admin.UpdateQueue.sqs_attributes:type_name -> fastqueue.fsm.Tag
+	95,  // 0: fastqueue.fsm.admin.InitCluster.cluster:type_name -> fastqueue.fsm.admin.Cluster
+	86,  // 1: fastqueue.fsm.admin.InitCluster.keys:type_name -> fastqueue.fsm.admin.Keys
+	98,  // 2: fastqueue.fsm.admin.InitCluster.member:type_name -> fastqueue.fsm.admin.Member
+	98,  // 3: fastqueue.fsm.admin.PutMember.member:type_name -> fastqueue.fsm.admin.Member
+	115, // 4: fastqueue.fsm.admin.Authorize.right:type_name -> fastqueue.fsm.Right
+	96,  // 5: fastqueue.fsm.admin.PutJoinKey.join_key:type_name -> fastqueue.fsm.admin.JoinKey
+	97,  // 6: fastqueue.fsm.admin.RotateKeys.signing_key:type_name -> fastqueue.fsm.admin.SigningKey
+	96,  // 7: fastqueue.fsm.admin.RotateKeys.join_key:type_name -> fastqueue.fsm.admin.JoinKey
+	115, // 8: fastqueue.fsm.admin.RegisterUser.can:type_name -> fastqueue.fsm.Right
+	116, // 9: fastqueue.fsm.admin.Login.user:type_name -> fastqueue.fsm.Principal
+	116, // 10: fastqueue.fsm.admin.ChangePassword.user:type_name -> fastqueue.fsm.Principal
+	116, // 11: fastqueue.fsm.admin.DeleteUser.user:type_name -> fastqueue.fsm.Principal
+	115, // 12: fastqueue.fsm.admin.SetRights.can:type_name -> fastqueue.fsm.Right
+	115, // 13: fastqueue.fsm.admin.CreateAPIKey.can:type_name -> fastqueue.fsm.Right
+	115, // 14: fastqueue.fsm.admin.UpdateAPIKey.can:type_name -> fastqueue.fsm.Right
+	117, // 15: fastqueue.fsm.admin.CreateQueue.settings:type_name -> fastqueue.fsm.QueueSettings
+	118, // 16: fastqueue.fsm.admin.UpdateQueue.tags:type_name -> fastqueue.fsm.Tag
+	118, // 17: fastqueue.fsm.admin.UpdateQueue.sqs_attributes:type_name -> fastqueue.fsm.Tag
 	27,  // 18: fastqueue.fsm.admin.UpdateQueue.topics:type_name -> fastqueue.fsm.admin.TopicList
-	65,  // 19: fastqueue.fsm.admin.CreateTask.filter:type_name -> fastqueue.fsm.admin.MessageFilter
-	114, // 20: fastqueue.fsm.admin.CreateTask.return:type_name -> fastqueue.fsm.MessageReturn
-	115, // 21: fastqueue.fsm.admin.CreateTask.cancel:type_name -> fastqueue.fsm.Cancel
-	116, // 22: fastqueue.fsm.admin.CreateTask.stop:type_name -> fastqueue.fsm.SignalMessage
-	75,  // 23: fastqueue.fsm.admin.CreateSchedule.schedule:type_name -> fastqueue.fsm.admin.Schedule
-	75,  // 24: fastqueue.fsm.admin.UpdateSchedule.schedule:type_name -> fastqueue.fsm.admin.Schedule
-	111, // 25: fastqueue.fsm.admin.Query.principal:type_name -> fastqueue.fsm.Principal
-	44,  // 26: fastqueue.fsm.admin.Query.get_user:type_name -> fastqueue.fsm.admin.GetUser
-	47,  // 27: fastqueue.fsm.admin.Query.list_queues:type_name -> fastqueue.fsm.admin.ListQueues
-	52,  // 28: fastqueue.fsm.admin.Query.get_keys:type_name -> fastqueue.fsm.admin.GetKeys
-	54,  // 29: fastqueue.fsm.admin.Query.check_principal:type_name -> fastqueue.fsm.admin.CheckPrincipal
-	51,  // 30: fastqueue.fsm.admin.Query.get_queue:type_name -> fastqueue.fsm.admin.GetQueue
-	56,  // 31: fastqueue.fsm.admin.Query.list_users:type_name -> fastqueue.fsm.admin.ListUsers
-	57,  // 32: fastqueue.fsm.admin.Query.list_api_keys:type_name -> fastqueue.fsm.admin.ListAPIKeys
-	58,  // 33: fastqueue.fsm.admin.Query.list_join_keys:type_name -> fastqueue.fsm.admin.ListJoinKeys
-	62,  // 34: fastqueue.fsm.admin.Query.peek_messages:type_name -> fastqueue.fsm.admin.PeekMessages
-	59,  // 35: fastqueue.fsm.admin.Query.list_tasks:type_name -> fastqueue.fsm.admin.ListTasks
-	53,  // 36: fastqueue.fsm.admin.Query.check_backup:type_name -> fastqueue.fsm.admin.CheckBackup
-	61,  // 37: fastqueue.fsm.admin.Query.list_audit:type_name -> fastqueue.fsm.admin.ListAudit
-	48,  // 38: fastqueue.fsm.admin.Query.list_groups:type_name -> fastqueue.fsm.admin.ListGroups
-	49,  // 39: fastqueue.fsm.admin.Query.list_schedules:type_name -> fastqueue.fsm.admin.ListSchedules
-	60,  // 40: fastqueue.fsm.admin.Query.find_api_key:type_name -> fastqueue.fsm.admin.FindAPIKey
-	45,  // 41: fastqueue.fsm.admin.Query.check_leases:type_name -> fastqueue.fsm.admin.CheckLeases
-	117, // 42: fastqueue.fsm.admin.Query.list_sets:type_name -> fastqueue.fsm.admin.ListSets
-	118, // 43: fastqueue.fsm.admin.Query.get_set:type_name -> fastqueue.fsm.admin.GetSet
-	99,  // 44: fastqueue.fsm.admin.Query.list_issuers:type_name -> fastqueue.fsm.admin.ListIssuers
-	50,  // 45: fastqueue.fsm.admin.Query.check_schedule_name:type_name -> fastqueue.fsm.admin.CheckScheduleName
-	63,  // 46: fastqueue.fsm.admin.Query.find_jobs:type_name -> fastqueue.fsm.admin.FindJobs
-	107, // 47: fastqueue.fsm.admin.Query.list_quotas:type_name -> fastqueue.fsm.admin.ListQuotas
-	31,  // 48: fastqueue.fsm.admin.Query.count_losses:type_name -> fastqueue.fsm.admin.CountLosses
-	119, // 49: fastqueue.fsm.admin.CheckLeases.receipts:type_name -> fastqueue.fsm.Receipt
-	113, // 50: fastqueue.fsm.admin.ListQueues.tag:type_name -> fastqueue.fsm.Tag
-	110, // 51: fastqueue.fsm.admin.CheckPrincipal.right:type_name -> fastqueue.fsm.Right
-	110, // 52: fastqueue.fsm.admin.Caller.can:type_name -> fastqueue.fsm.Right
-	65,  // 53: fastqueue.fsm.admin.PeekMessages.filter:type_name -> fastqueue.fsm.admin.MessageFilter
-	66,  // 54: fastqueue.fsm.admin.PeekMessages.after:type_name -> fastqueue.fsm.admin.PeekPosition
-	79,  // 55: fastqueue.fsm.admin.FoundJobs.jobs:type_name -> fastqueue.fsm.admin.PeekedMessage
-	120, // 56: fastqueue.fsm.admin.MessageFilter.state:type_name -> fastqueue.fsm.MessageState
-	121, // 57: fastqueue.fsm.admin.MessageFilter.attributes:type_name -> fastqueue.fsm.Attribute
-	120, // 58: fastqueue.fsm.admin.PeekPosition.state:type_name -> fastqueue.fsm.MessageState
-	122, // 59: fastqueue.fsm.admin.QueryResult.error:type_name -> fastqueue.fsm.Error
-	94,  // 60: fastqueue.fsm.admin.QueryResult.user:type_name -> fastqueue.fsm.admin.User
-	80,  // 61: fastqueue.fsm.admin.QueryResult.queues:type_name -> fastqueue.fsm.admin.QueueList
-	81,  // 62: fastqueue.fsm.admin.QueryResult.keys:type_name -> fastqueue.fsm.admin.Keys
-	82,  // 63: fastqueue.fsm.admin.QueryResult.queue:type_name -> fastqueue.fsm.admin.QueueInfo
-	68,  // 64: fastqueue.fsm.admin.QueryResult.users:type_name -> fastqueue.fsm.admin.UserList
-	69,  // 65: fastqueue.fsm.admin.QueryResult.api_keys:type_name -> fastqueue.fsm.admin.APIKeyList
-	70,  // 66: fastqueue.fsm.admin.QueryResult.join_keys:type_name -> fastqueue.fsm.admin.JoinKeyList
-	77,  // 67: fastqueue.fsm.admin.QueryResult.peek:type_name -> fastqueue.fsm.admin.PeekResult
-	71,  // 68: fastqueue.fsm.admin.QueryResult.tasks:type_name -> fastqueue.fsm.admin.TaskList
-	55,  // 69: fastqueue.fsm.admin.QueryResult.caller:type_name -> fastqueue.fsm.admin.Caller
-	76,  // 70: fastqueue.fsm.admin.QueryResult.audit:type_name -> fastqueue.fsm.admin.AuditList
-	72,  // 71: fastqueue.fsm.admin.QueryResult.groups:type_name -> fastqueue.fsm.admin.GroupList
-	74,  // 72: fastqueue.fsm.admin.QueryResult.schedules:type_name -> fastqueue.fsm.admin.ScheduleList
-	95,  // 73: fastqueue.fsm.admin.QueryResult.api_key:type_name -> fastqueue.fsm.admin.APIKey
-	46,  // 74: fastqueue.fsm.admin.QueryResult.lost_leases:type_name -> fastqueue.fsm.admin.LostLeases
-	123, // 75: fastqueue.fsm.admin.QueryResult.sets:type_name -> fastqueue.fsm.admin.SetList
-	124, // 76: fastqueue.fsm.admin.QueryResult.set:type_name -> fastqueue.fsm.admin.Set
-	100, // 77: fastqueue.fsm.admin.QueryResult.issuers:type_name -> fastqueue.fsm.admin.IssuerList
-	64,  // 78: fastqueue.fsm.admin.QueryResult.found:type_name -> fastqueue.fsm.admin.FoundJobs
-	109, // 79: fastqueue.fsm.admin.QueryResult.quotas:type_name -> fastqueue.fsm.admin.QuotaList
-	32,  // 80: fastqueue.fsm.admin.QueryResult.losses:type_name -> fastqueue.fsm.admin.Losses
-	94,  // 81: fastqueue.fsm.admin.UserList.users:type_name -> fastqueue.fsm.admin.User
-	95,  // 82: fastqueue.fsm.admin.APIKeyList.api_keys:type_name -> fastqueue.fsm.admin.APIKey
-	91,  // 83: fastqueue.fsm.admin.JoinKeyList.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
-	89,  // 84: fastqueue.fsm.admin.TaskList.tasks:type_name -> fastqueue.fsm.admin.Task
-	73,  // 85: fastqueue.fsm.admin.GroupList.groups:type_name -> fastqueue.fsm.admin.GroupInfo
-	125, // 86: fastqueue.fsm.admin.GroupInfo.pause:type_name -> fastqueue.fsm.JobPause
-	75,  // 87: fastqueue.fsm.admin.ScheduleList.schedules:type_name -> fastqueue.fsm.admin.Schedule
-	126, // 88: fastqueue.fsm.admin.Schedule.message:type_name -> fastqueue.fsm.NewMessage
-	103, // 89: fastqueue.fsm.admin.AuditList.records:type_name -> fastqueue.fsm.admin.AuditRecord
-	79,  // 90: fastqueue.fsm.admin.PeekResult.messages:type_name -> fastqueue.fsm.admin.PeekedMessage
-	66,  // 91: fastqueue.fsm.admin.PeekResult.next:type_name -> fastqueue.fsm.admin.PeekPosition
-	78,  // 92: fastqueue.fsm.admin.PeekResult.why:type_name -> fastqueue.fsm.admin.WaitReason
-	127, // 93: fastqueue.fsm.admin.PeekResult.output:type_name -> fastqueue.fsm.OutputChunk
-	120, // 94: fastqueue.fsm.admin.WaitReason.job_state:type_name -> fastqueue.fsm.MessageState
-	82,  // 95: fastqueue.fsm.admin.WaitReason.queue:type_name -> fastqueue.fsm.admin.QueueInfo
-	128, // 96: fastqueue.fsm.admin.PeekedMessage.message:type_name -> fastqueue.fsm.Message
-	120, // 97: fastqueue.fsm.admin.PeekedMessage.state:type_name -> fastqueue.fsm.MessageState
-	129, // 98: fastqueue.fsm.admin.PeekedMessage.failures:type_name -> fastqueue.fsm.Failure
-	130, // 99: fastqueue.fsm.admin.PeekedMessage.waiting:type_name -> fastqueue.fsm.Waiting
-	131, // 100: fastqueue.fsm.admin.PeekedMessage.steps:type_name -> fastqueue.fsm.Step
-	132, // 101: fastqueue.fsm.admin.PeekedMessage.stop:type_name -> fastqueue.fsm.Stop
-	133, // 102: fastqueue.fsm.admin.PeekedMessage.rollback:type_name -> fastqueue.fsm.Rollback
-	82,  // 103: fastqueue.fsm.admin.QueueList.queues:type_name -> fastqueue.fsm.admin.QueueInfo
-	92,  // 104: fastqueue.fsm.admin.Keys.signing_keys:type_name -> fastqueue.fsm.admin.SigningKey
-	91,  // 105: fastqueue.fsm.admin.Keys.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
-	112, // 106: fastqueue.fsm.admin.QueueInfo.settings:type_name -> fastqueue.fsm.QueueSettings
-	88,  // 107: fastqueue.fsm.admin.QueueInfo.needed_by:type_name -> fastqueue.fsm.admin.QueueNeeds
-	134, // 108: fastqueue.fsm.admin.QueueInfo.topics:type_name -> fastqueue.fsm.QueueTopics
-	87,  // 109: fastqueue.fsm.admin.QueueInfo.subscribers:type_name -> fastqueue.fsm.admin.Subscriber
-	86,  // 110: fastqueue.fsm.admin.QueueInfo.blocked_by:type_name -> fastqueue.fsm.admin.Blocker
-	125, // 111: fastqueue.fsm.admin.QueueInfo.pause:type_name -> fastqueue.fsm.JobPause
-	85,  // 112: fastqueue.fsm.admin.QueueInfo.hung:type_name -> fastqueue.fsm.admin.HungJobs
-	83,  // 113: fastqueue.fsm.admin.QueueInfo.limiter:type_name -> fastqueue.fsm.admin.LimiterInfo
-	84,  // 114: fastqueue.fsm.admin.LimiterInfo.members:type_name -> fastqueue.fsm.admin.LimiterMember
-	0,   // 115: fastqueue.fsm.admin.Task.status:type_name -> fastqueue.fsm.admin.TaskStatus
-	34,  // 116: fastqueue.fsm.admin.Task.create:type_name -> fastqueue.fsm.admin.CreateTask
-	135, // 117: fastqueue.fsm.admin.Task.recent:type_name -> fastqueue.fsm.Burst
-	122, // 118: fastqueue.fsm.admin.Task.error:type_name -> fastqueue.fsm.Error
-	122, // 119: fastqueue.fsm.admin.Task.cannot_move_steps:type_name -> fastqueue.fsm.Error
-	136, // 120: fastqueue.fsm.admin.Task.warning:type_name -> fastqueue.fsm.Warning
-	110, // 121: fastqueue.fsm.admin.Task.can:type_name -> fastqueue.fsm.Right
-	110, // 122: fastqueue.fsm.admin.User.can:type_name -> fastqueue.fsm.Right
-	101, // 123: fastqueue.fsm.admin.User.logins:type_name -> fastqueue.fsm.admin.TokenFamily
-	110, // 124: fastqueue.fsm.admin.APIKey.can:type_name -> fastqueue.fsm.Right
-	97,  // 125: fastqueue.fsm.admin.Issuer.rules:type_name -> fastqueue.fsm.admin.IssuerRule
-	113, // 126: fastqueue.fsm.admin.IssuerRule.claims:type_name -> fastqueue.fsm.Tag
-	110, // 127: fastqueue.fsm.admin.IssuerRule.can:type_name -> fastqueue.fsm.Right
-	96,  // 128: fastqueue.fsm.admin.IssuerList.issuers:type_name -> fastqueue.fsm.admin.Issuer
-	102, // 129: fastqueue.fsm.admin.TokenFamily.recent:type_name -> fastqueue.fsm.admin.Rotation
-	108, // 130: fastqueue.fsm.admin.QuotaList.quotas:type_name -> fastqueue.fsm.admin.QuotaInfo
-	131, // [131:131] is the sub-list for method output_type
-	131, // [131:131] is the sub-list for method input_type
-	131, // [131:131] is the sub-list for extension type_name
-	131, // [131:131] is the sub-list for extension extendee
-	0,   // [0:131] is the sub-list for field type_name
+	70,  // 19: fastqueue.fsm.admin.CreateTask.filter:type_name -> fastqueue.fsm.admin.MessageFilter
+	119, // 20: fastqueue.fsm.admin.CreateTask.return:type_name -> fastqueue.fsm.MessageReturn
+	120, // 21: fastqueue.fsm.admin.CreateTask.cancel:type_name -> fastqueue.fsm.Cancel
+	121, // 22: fastqueue.fsm.admin.CreateTask.stop:type_name -> fastqueue.fsm.SignalMessage
+	80,  // 23: fastqueue.fsm.admin.CreateSchedule.schedule:type_name -> fastqueue.fsm.admin.Schedule
+	80,  // 24: fastqueue.fsm.admin.UpdateSchedule.schedule:type_name -> fastqueue.fsm.admin.Schedule
+	80,  // 25: fastqueue.fsm.admin.PutCustomerSchedule.schedule:type_name -> fastqueue.fsm.admin.Schedule
+	45,  // 26: fastqueue.fsm.admin.FireCustomerSchedules.firings:type_name -> fastqueue.fsm.admin.Firing
+	116, // 27: fastqueue.fsm.admin.Query.principal:type_name -> fastqueue.fsm.Principal
+	48,  // 28: fastqueue.fsm.admin.Query.get_user:type_name -> fastqueue.fsm.admin.GetUser
+	51,  // 29: fastqueue.fsm.admin.Query.list_queues:type_name -> fastqueue.fsm.admin.ListQueues
+	57,  // 30: fastqueue.fsm.admin.Query.get_keys:type_name -> fastqueue.fsm.admin.GetKeys
+	59,  // 31: fastqueue.fsm.admin.Query.check_principal:type_name -> fastqueue.fsm.admin.CheckPrincipal
+	56,  // 32: fastqueue.fsm.admin.Query.get_queue:type_name -> fastqueue.fsm.admin.GetQueue
+	61,  // 33: fastqueue.fsm.admin.Query.list_users:type_name -> fastqueue.fsm.admin.ListUsers
+	62,  // 34: fastqueue.fsm.admin.Query.list_api_keys:type_name -> fastqueue.fsm.admin.ListAPIKeys
+	63,  // 35: fastqueue.fsm.admin.Query.list_join_keys:type_name -> fastqueue.fsm.admin.ListJoinKeys
+	67,  // 36: fastqueue.fsm.admin.Query.peek_messages:type_name -> fastqueue.fsm.admin.PeekMessages
+	64,  // 37: fastqueue.fsm.admin.Query.list_tasks:type_name -> fastqueue.fsm.admin.ListTasks
+	58,  // 38: fastqueue.fsm.admin.Query.check_backup:type_name -> fastqueue.fsm.admin.CheckBackup
+	66,  // 39: fastqueue.fsm.admin.Query.list_audit:type_name -> fastqueue.fsm.admin.ListAudit
+	52,  // 40: fastqueue.fsm.admin.Query.list_groups:type_name -> fastqueue.fsm.admin.ListGroups
+	53,  // 41: fastqueue.fsm.admin.Query.list_schedules:type_name -> fastqueue.fsm.admin.ListSchedules
+	65,  // 42: fastqueue.fsm.admin.Query.find_api_key:type_name -> fastqueue.fsm.admin.FindAPIKey
+	49,  // 43: fastqueue.fsm.admin.Query.check_leases:type_name -> fastqueue.fsm.admin.CheckLeases
+	122, // 44: fastqueue.fsm.admin.Query.list_sets:type_name -> fastqueue.fsm.admin.ListSets
+	123, // 45: fastqueue.fsm.admin.Query.get_set:type_name -> fastqueue.fsm.admin.GetSet
+	104, // 46: fastqueue.fsm.admin.Query.list_issuers:type_name -> fastqueue.fsm.admin.ListIssuers
+	55,  // 47: fastqueue.fsm.admin.Query.check_schedule_name:type_name -> fastqueue.fsm.admin.CheckScheduleName
+	68,  // 48: fastqueue.fsm.admin.Query.find_jobs:type_name -> fastqueue.fsm.admin.FindJobs
+	112, // 49: fastqueue.fsm.admin.Query.list_quotas:type_name -> fastqueue.fsm.admin.ListQuotas
+	54,  // 50: fastqueue.fsm.admin.Query.list_customer_schedules:type_name -> fastqueue.fsm.admin.ListCustomerSchedules
+	31,  // 51: fastqueue.fsm.admin.Query.count_losses:type_name -> fastqueue.fsm.admin.CountLosses
+	124, // 52: fastqueue.fsm.admin.CheckLeases.receipts:type_name -> fastqueue.fsm.Receipt
+	118, // 53: fastqueue.fsm.admin.ListQueues.tag:type_name -> fastqueue.fsm.Tag
+	115, // 54: fastqueue.fsm.admin.CheckPrincipal.right:type_name -> fastqueue.fsm.Right
+	115, // 55: fastqueue.fsm.admin.Caller.can:type_name -> fastqueue.fsm.Right
+	70,  // 56: fastqueue.fsm.admin.PeekMessages.filter:type_name -> fastqueue.fsm.admin.MessageFilter
+	71,  // 57: fastqueue.fsm.admin.PeekMessages.after:type_name -> fastqueue.fsm.admin.PeekPosition
+	84,  // 58: fastqueue.fsm.admin.FoundJobs.jobs:type_name -> fastqueue.fsm.admin.PeekedMessage
+	125, // 59: fastqueue.fsm.admin.MessageFilter.state:type_name -> fastqueue.fsm.MessageState
+	126, // 60: fastqueue.fsm.admin.MessageFilter.attributes:type_name -> fastqueue.fsm.Attribute
+	125, // 61: fastqueue.fsm.admin.PeekPosition.state:type_name -> fastqueue.fsm.MessageState
+	127, // 62: fastqueue.fsm.admin.QueryResult.error:type_name -> fastqueue.fsm.Error
+	99,  // 63: fastqueue.fsm.admin.QueryResult.user:type_name -> fastqueue.fsm.admin.User
+	85,  // 64: fastqueue.fsm.admin.QueryResult.queues:type_name -> fastqueue.fsm.admin.QueueList
+	86,  // 65: fastqueue.fsm.admin.QueryResult.keys:type_name -> fastqueue.fsm.admin.Keys
+	87,  // 66: fastqueue.fsm.admin.QueryResult.queue:type_name -> fastqueue.fsm.admin.QueueInfo
+	73,  // 67: fastqueue.fsm.admin.QueryResult.users:type_name -> fastqueue.fsm.admin.UserList
+	74,  // 68: fastqueue.fsm.admin.QueryResult.api_keys:type_name -> fastqueue.fsm.admin.APIKeyList
+	75,  // 69: fastqueue.fsm.admin.QueryResult.join_keys:type_name -> fastqueue.fsm.admin.JoinKeyList
+	82,  // 70: fastqueue.fsm.admin.QueryResult.peek:type_name -> fastqueue.fsm.admin.PeekResult
+	76,  // 71: fastqueue.fsm.admin.QueryResult.tasks:type_name -> fastqueue.fsm.admin.TaskList
+	60,  // 72: fastqueue.fsm.admin.QueryResult.caller:type_name -> fastqueue.fsm.admin.Caller
+	81,  // 73: fastqueue.fsm.admin.QueryResult.audit:type_name -> fastqueue.fsm.admin.AuditList
+	77,  // 74: fastqueue.fsm.admin.QueryResult.groups:type_name -> fastqueue.fsm.admin.GroupList
+	79,  // 75: fastqueue.fsm.admin.QueryResult.schedules:type_name -> fastqueue.fsm.admin.ScheduleList
+	100, // 76: fastqueue.fsm.admin.QueryResult.api_key:type_name -> fastqueue.fsm.admin.APIKey
+	50,  // 77: fastqueue.fsm.admin.QueryResult.lost_leases:type_name -> fastqueue.fsm.admin.LostLeases
+	128, // 78: fastqueue.fsm.admin.QueryResult.sets:type_name -> fastqueue.fsm.admin.SetList
+	129, // 79: fastqueue.fsm.admin.QueryResult.set:type_name -> fastqueue.fsm.admin.Set
+	105, // 80: fastqueue.fsm.admin.QueryResult.issuers:type_name -> fastqueue.fsm.admin.IssuerList
+	69,  // 81: fastqueue.fsm.admin.QueryResult.found:type_name -> fastqueue.fsm.admin.FoundJobs
+	114, // 82: fastqueue.fsm.admin.QueryResult.quotas:type_name -> fastqueue.fsm.admin.QuotaList
+	32,  // 83: fastqueue.fsm.admin.QueryResult.losses:type_name -> fastqueue.fsm.admin.Losses
+	99,  // 84: fastqueue.fsm.admin.UserList.users:type_name -> fastqueue.fsm.admin.User
+	100, // 85: fastqueue.fsm.admin.APIKeyList.api_keys:type_name -> fastqueue.fsm.admin.APIKey
+	96,  // 86: fastqueue.fsm.admin.JoinKeyList.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
+	94,  // 87: fastqueue.fsm.admin.TaskList.tasks:type_name -> fastqueue.fsm.admin.Task
+	78,  // 88: fastqueue.fsm.admin.GroupList.groups:type_name -> fastqueue.fsm.admin.GroupInfo
+	130, // 89: fastqueue.fsm.admin.GroupInfo.pause:type_name -> fastqueue.fsm.JobPause
+	80,  // 90: fastqueue.fsm.admin.ScheduleList.schedules:type_name -> fastqueue.fsm.admin.Schedule
+	131, // 91: fastqueue.fsm.admin.Schedule.message:type_name -> fastqueue.fsm.NewMessage
+	108, // 92: fastqueue.fsm.admin.AuditList.records:type_name -> fastqueue.fsm.admin.AuditRecord
+	84,  // 93: fastqueue.fsm.admin.PeekResult.messages:type_name -> fastqueue.fsm.admin.PeekedMessage
+	71,  // 94: fastqueue.fsm.admin.PeekResult.next:type_name -> fastqueue.fsm.admin.PeekPosition
+	83,  // 95: fastqueue.fsm.admin.PeekResult.why:type_name -> fastqueue.fsm.admin.WaitReason
+	132, // 96: fastqueue.fsm.admin.PeekResult.output:type_name -> fastqueue.fsm.OutputChunk
+	125, // 97: fastqueue.fsm.admin.WaitReason.job_state:type_name -> fastqueue.fsm.MessageState
+	87,  // 98: fastqueue.fsm.admin.WaitReason.queue:type_name -> fastqueue.fsm.admin.QueueInfo
+	133, // 99: fastqueue.fsm.admin.PeekedMessage.message:type_name -> fastqueue.fsm.Message
+	125, // 100: fastqueue.fsm.admin.PeekedMessage.state:type_name -> fastqueue.fsm.MessageState
+	134, // 101: fastqueue.fsm.admin.PeekedMessage.failures:type_name -> fastqueue.fsm.Failure
+	135, // 102: fastqueue.fsm.admin.PeekedMessage.waiting:type_name -> fastqueue.fsm.Waiting
+	136, // 103: fastqueue.fsm.admin.PeekedMessage.steps:type_name -> fastqueue.fsm.Step
+	137, // 104: fastqueue.fsm.admin.PeekedMessage.stop:type_name -> fastqueue.fsm.Stop
+	138, // 105: fastqueue.fsm.admin.PeekedMessage.rollback:type_name -> fastqueue.fsm.Rollback
+	87,  // 106: fastqueue.fsm.admin.QueueList.queues:type_name -> fastqueue.fsm.admin.QueueInfo
+	97,  // 107: fastqueue.fsm.admin.Keys.signing_keys:type_name -> fastqueue.fsm.admin.SigningKey
+	96,  // 108: fastqueue.fsm.admin.Keys.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
+	117, // 109: fastqueue.fsm.admin.QueueInfo.settings:type_name -> fastqueue.fsm.QueueSettings
+	93,  // 110: fastqueue.fsm.admin.QueueInfo.needed_by:type_name -> fastqueue.fsm.admin.QueueNeeds
+	139, // 111: fastqueue.fsm.admin.QueueInfo.topics:type_name -> fastqueue.fsm.QueueTopics
+	92,  // 112: fastqueue.fsm.admin.QueueInfo.subscribers:type_name -> fastqueue.fsm.admin.Subscriber
+	91,  // 113: fastqueue.fsm.admin.QueueInfo.blocked_by:type_name -> fastqueue.fsm.admin.Blocker
+	130, // 114: fastqueue.fsm.admin.QueueInfo.pause:type_name -> fastqueue.fsm.JobPause
+	90,  // 115: fastqueue.fsm.admin.QueueInfo.hung:type_name -> fastqueue.fsm.admin.HungJobs
+	88,  // 116: fastqueue.fsm.admin.QueueInfo.limiter:type_name -> fastqueue.fsm.admin.LimiterInfo
+	89,  // 117: fastqueue.fsm.admin.LimiterInfo.members:type_name -> fastqueue.fsm.admin.LimiterMember
+	0,   // 118: fastqueue.fsm.admin.Task.status:type_name -> fastqueue.fsm.admin.TaskStatus
+	34,  // 119: fastqueue.fsm.admin.Task.create:type_name -> fastqueue.fsm.admin.CreateTask
+	140, // 120: fastqueue.fsm.admin.Task.recent:type_name -> fastqueue.fsm.Burst
+	127, // 121: fastqueue.fsm.admin.Task.error:type_name -> fastqueue.fsm.Error
+	127, // 122: fastqueue.fsm.admin.Task.cannot_move_steps:type_name -> fastqueue.fsm.Error
+	141, // 123: fastqueue.fsm.admin.Task.warning:type_name -> fastqueue.fsm.Warning
+	115, // 124: fastqueue.fsm.admin.Task.can:type_name -> fastqueue.fsm.Right
+	115, // 125: fastqueue.fsm.admin.User.can:type_name -> fastqueue.fsm.Right
+	106, // 126: fastqueue.fsm.admin.User.logins:type_name -> fastqueue.fsm.admin.TokenFamily
+	115, // 127: fastqueue.fsm.admin.APIKey.can:type_name -> fastqueue.fsm.Right
+	102, // 128: fastqueue.fsm.admin.Issuer.rules:type_name -> fastqueue.fsm.admin.IssuerRule
+	118, // 129: fastqueue.fsm.admin.IssuerRule.claims:type_name -> fastqueue.fsm.Tag
+	115, // 130: fastqueue.fsm.admin.IssuerRule.can:type_name -> fastqueue.fsm.Right
+	101, // 131: fastqueue.fsm.admin.IssuerList.issuers:type_name -> fastqueue.fsm.admin.Issuer
+	107, // 132: fastqueue.fsm.admin.TokenFamily.recent:type_name -> fastqueue.fsm.admin.Rotation
+	113, // 133: fastqueue.fsm.admin.QuotaList.quotas:type_name -> fastqueue.fsm.admin.QuotaInfo
+	134, // [134:134] is the sub-list for method output_type
+	134, // [134:134] is the sub-list for method input_type
+	134, // [134:134] is the sub-list for extension type_name
+	134, // [134:134] is the sub-list for extension extendee
+	0,   // [0:134] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_admin_proto_init() }
@@ -9781,7 +10213,7 @@ func file_fsm_fsmpb_admin_proto_init() {
 	file_fsm_fsmpb_admin_proto_msgTypes[21].OneofWrappers = []any{}
 	file_fsm_fsmpb_admin_proto_msgTypes[25].OneofWrappers = []any{}
 	file_fsm_fsmpb_admin_proto_msgTypes[35].OneofWrappers = []any{}
-	file_fsm_fsmpb_admin_proto_msgTypes[42].OneofWrappers = []any{
+	file_fsm_fsmpb_admin_proto_msgTypes[46].OneofWrappers = []any{
 		(*Query_GetUser)(nil),
 		(*Query_ListQueues)(nil),
 		(*Query_GetKeys)(nil),
@@ -9804,11 +10236,12 @@ func file_fsm_fsmpb_admin_proto_init() {
 		(*Query_CheckScheduleName)(nil),
 		(*Query_FindJobs)(nil),
 		(*Query_ListQuotas)(nil),
+		(*Query_ListCustomerSchedules)(nil),
 		(*Query_CountLosses)(nil),
 	}
-	file_fsm_fsmpb_admin_proto_msgTypes[61].OneofWrappers = []any{}
-	file_fsm_fsmpb_admin_proto_msgTypes[64].OneofWrappers = []any{}
-	file_fsm_fsmpb_admin_proto_msgTypes[66].OneofWrappers = []any{
+	file_fsm_fsmpb_admin_proto_msgTypes[66].OneofWrappers = []any{}
+	file_fsm_fsmpb_admin_proto_msgTypes[69].OneofWrappers = []any{}
+	file_fsm_fsmpb_admin_proto_msgTypes[71].OneofWrappers = []any{
 		(*QueryResult_User)(nil),
 		(*QueryResult_Queues)(nil),
 		(*QueryResult_Keys)(nil),
@@ -9832,16 +10265,16 @@ func file_fsm_fsmpb_admin_proto_init() {
 		(*QueryResult_Quotas)(nil),
 		(*QueryResult_Losses)(nil),
 	}
-	file_fsm_fsmpb_admin_proto_msgTypes[81].OneofWrappers = []any{}
-	file_fsm_fsmpb_admin_proto_msgTypes[95].OneofWrappers = []any{}
-	file_fsm_fsmpb_admin_proto_msgTypes[104].OneofWrappers = []any{}
+	file_fsm_fsmpb_admin_proto_msgTypes[86].OneofWrappers = []any{}
+	file_fsm_fsmpb_admin_proto_msgTypes[100].OneofWrappers = []any{}
+	file_fsm_fsmpb_admin_proto_msgTypes[109].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_fsmpb_admin_proto_rawDesc), len(file_fsm_fsmpb_admin_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   109,
+			NumMessages:   114,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

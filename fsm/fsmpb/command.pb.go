@@ -120,6 +120,9 @@ type Command struct {
 	//	*Command_UpdateSchedule
 	//	*Command_DeleteSchedule
 	//	*Command_FireSchedule
+	//	*Command_PutCustomerSchedule
+	//	*Command_DeleteCustomerSchedules
+	//	*Command_FireCustomerSchedules
 	//	*Command_CreateSet
 	//	*Command_SealSet
 	//	*Command_DeleteSet
@@ -555,6 +558,33 @@ func (x *Command) GetFireSchedule() *FireSchedule {
 	return nil
 }
 
+func (x *Command) GetPutCustomerSchedule() *PutCustomerSchedule {
+	if x != nil {
+		if x, ok := x.Op.(*Command_PutCustomerSchedule); ok {
+			return x.PutCustomerSchedule
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetDeleteCustomerSchedules() *DeleteCustomerSchedules {
+	if x != nil {
+		if x, ok := x.Op.(*Command_DeleteCustomerSchedules); ok {
+			return x.DeleteCustomerSchedules
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetFireCustomerSchedules() *FireCustomerSchedules {
+	if x != nil {
+		if x, ok := x.Op.(*Command_FireCustomerSchedules); ok {
+			return x.FireCustomerSchedules
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetCreateSet() *CreateSet {
 	if x != nil {
 		if x, ok := x.Op.(*Command_CreateSet); ok {
@@ -827,6 +857,18 @@ type Command_FireSchedule struct {
 	FireSchedule *FireSchedule `protobuf:"bytes,55,opt,name=fire_schedule,json=fireSchedule,proto3,oneof"`
 }
 
+type Command_PutCustomerSchedule struct {
+	PutCustomerSchedule *PutCustomerSchedule `protobuf:"bytes,80,opt,name=put_customer_schedule,json=putCustomerSchedule,proto3,oneof"`
+}
+
+type Command_DeleteCustomerSchedules struct {
+	DeleteCustomerSchedules *DeleteCustomerSchedules `protobuf:"bytes,81,opt,name=delete_customer_schedules,json=deleteCustomerSchedules,proto3,oneof"`
+}
+
+type Command_FireCustomerSchedules struct {
+	FireCustomerSchedules *FireCustomerSchedules `protobuf:"bytes,82,opt,name=fire_customer_schedules,json=fireCustomerSchedules,proto3,oneof"`
+}
+
 type Command_CreateSet struct {
 	CreateSet *CreateSet `protobuf:"bytes,56,opt,name=create_set,json=createSet,proto3,oneof"`
 }
@@ -955,6 +997,12 @@ func (*Command_DeleteSchedule) isCommand_Op() {}
 
 func (*Command_FireSchedule) isCommand_Op() {}
 
+func (*Command_PutCustomerSchedule) isCommand_Op() {}
+
+func (*Command_DeleteCustomerSchedules) isCommand_Op() {}
+
+func (*Command_FireCustomerSchedules) isCommand_Op() {}
+
 func (*Command_CreateSet) isCommand_Op() {}
 
 func (*Command_SealSet) isCommand_Op() {}
@@ -1067,6 +1115,7 @@ type Result struct {
 	//	*Result_Signalled
 	//	*Result_WasPaused
 	//	*Result_Quota
+	//	*Result_DeletedSchedules
 	Value         isResult_Value `protobuf_oneof:"value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1308,6 +1357,15 @@ func (x *Result) GetQuota() *QuotaInfo {
 	return nil
 }
 
+func (x *Result) GetDeletedSchedules() uint64 {
+	if x != nil {
+		if x, ok := x.Value.(*Result_DeletedSchedules); ok {
+			return x.DeletedSchedules
+		}
+	}
+	return 0
+}
+
 type isResult_Value interface {
 	isResult_Value()
 }
@@ -1388,6 +1446,10 @@ type Result_Quota struct {
 	Quota *QuotaInfo `protobuf:"bytes,28,opt,name=quota,proto3,oneof"`
 }
 
+type Result_DeletedSchedules struct {
+	DeletedSchedules uint64 `protobuf:"varint,40,opt,name=deleted_schedules,json=deletedSchedules,proto3,oneof"`
+}
+
 func (*Result_User) isResult_Value() {}
 
 func (*Result_Family) isResult_Value() {}
@@ -1426,11 +1488,13 @@ func (*Result_WasPaused) isResult_Value() {}
 
 func (*Result_Quota) isResult_Value() {}
 
+func (*Result_DeletedSchedules) isResult_Value() {}
+
 var File_fsm_fsmpb_command_proto protoreflect.FileDescriptor
 
 const file_fsm_fsmpb_command_proto_rawDesc = "" +
 	"\n" +
-	"\x17fsm/fsmpb/command.proto\x12\rfastqueue.fsm\x1a\x15fsm/fsmpb/admin.proto\x1a\x16fsm/fsmpb/merged.proto\x1a\x17fsm/fsmpb/message.proto\x1a\x13fsm/fsmpb/set.proto\x1a\x14fsm/fsmpb/step.proto\"\xd8\x1d\n" +
+	"\x17fsm/fsmpb/command.proto\x12\rfastqueue.fsm\x1a\x15fsm/fsmpb/admin.proto\x1a\x15fsm/fsmpb/level.proto\x1a\x16fsm/fsmpb/merged.proto\x1a\x17fsm/fsmpb/message.proto\x1a\x13fsm/fsmpb/set.proto\x1a\x14fsm/fsmpb/step.proto\"\x9c \n" +
 	"\aCommand\x126\n" +
 	"\tprincipal\x18\x01 \x01(\v2\x18.fastqueue.fsm.PrincipalR\tprincipal\x120\n" +
 	"\asession\x18\x02 \x01(\v2\x16.fastqueue.fsm.SessionR\asession\x123\n" +
@@ -1486,7 +1550,10 @@ const file_fsm_fsmpb_command_proto_rawDesc = "" +
 	"\x0fcreate_schedule\x184 \x01(\v2#.fastqueue.fsm.admin.CreateScheduleH\x00R\x0ecreateSchedule\x12N\n" +
 	"\x0fupdate_schedule\x185 \x01(\v2#.fastqueue.fsm.admin.UpdateScheduleH\x00R\x0eupdateSchedule\x12N\n" +
 	"\x0fdelete_schedule\x186 \x01(\v2#.fastqueue.fsm.admin.DeleteScheduleH\x00R\x0edeleteSchedule\x12H\n" +
-	"\rfire_schedule\x187 \x01(\v2!.fastqueue.fsm.admin.FireScheduleH\x00R\ffireSchedule\x12?\n" +
+	"\rfire_schedule\x187 \x01(\v2!.fastqueue.fsm.admin.FireScheduleH\x00R\ffireSchedule\x12d\n" +
+	"\x15put_customer_schedule\x18P \x01(\v2(.fastqueue.fsm.admin.PutCustomerScheduleB\x04\x88\xb5\x18\aH\x00R\x13putCustomerSchedule\x12p\n" +
+	"\x19delete_customer_schedules\x18Q \x01(\v2,.fastqueue.fsm.admin.DeleteCustomerSchedulesB\x04\x88\xb5\x18\aH\x00R\x17deleteCustomerSchedules\x12j\n" +
+	"\x17fire_customer_schedules\x18R \x01(\v2*.fastqueue.fsm.admin.FireCustomerSchedulesB\x04\x88\xb5\x18\aH\x00R\x15fireCustomerSchedules\x12?\n" +
 	"\n" +
 	"create_set\x188 \x01(\v2\x1e.fastqueue.fsm.admin.CreateSetH\x00R\tcreateSet\x129\n" +
 	"\bseal_set\x189 \x01(\v2\x1c.fastqueue.fsm.admin.SealSetH\x00R\asealSet\x12?\n" +
@@ -1506,7 +1573,8 @@ const file_fsm_fsmpb_command_proto_rawDesc = "" +
 	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\x12\x16\n" +
 	"\x06number\x18\x03 \x01(\x04R\x06number\x12\x1f\n" +
 	"\vlowest_open\x18\x04 \x01(\x04R\n" +
-	"lowestOpenJ\x04\b\x01\x10\x02\"\xe2\t\n" +
+	"lowestOpenJ\x04\b\x01\x10\x02\"\x97\n" +
+	"\n" +
 	"\x06Result\x12*\n" +
 	"\x05error\x18\x01 \x01(\v2\x14.fastqueue.fsm.ErrorR\x05error\x123\n" +
 	"\breplayed\x18\x02 \x01(\x0e2\x17.fastqueue.fsm.ReplayedR\breplayed\x126\n" +
@@ -1532,7 +1600,8 @@ const file_fsm_fsmpb_command_proto_rawDesc = "" +
 	"\tsignalled\x18\x1a \x01(\x04H\x00R\tsignalled\x12\x1f\n" +
 	"\n" +
 	"was_paused\x18\x1b \x01(\bH\x00R\twasPaused\x126\n" +
-	"\x05quota\x18\x1c \x01(\v2\x1e.fastqueue.fsm.admin.QuotaInfoH\x00R\x05quotaB\a\n" +
+	"\x05quota\x18\x1c \x01(\v2\x1e.fastqueue.fsm.admin.QuotaInfoH\x00R\x05quota\x123\n" +
+	"\x11deleted_schedules\x18( \x01(\x04B\x04\x88\xb5\x18\aH\x00R\x10deletedSchedulesB\a\n" +
 	"\x05value*D\n" +
 	"\bReplayed\x12\x10\n" +
 	"\fNOT_REPLAYED\x10\x00\x12\x0e\n" +
@@ -1555,81 +1624,84 @@ func file_fsm_fsmpb_command_proto_rawDescGZIP() []byte {
 var file_fsm_fsmpb_command_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
 var file_fsm_fsmpb_command_proto_msgTypes = make([]protoimpl.MessageInfo, 3)
 var file_fsm_fsmpb_command_proto_goTypes = []any{
-	(Replayed)(0),             // 0: fastqueue.fsm.Replayed
-	(*Command)(nil),           // 1: fastqueue.fsm.Command
-	(*Session)(nil),           // 2: fastqueue.fsm.Session
-	(*Result)(nil),            // 3: fastqueue.fsm.Result
-	(*Principal)(nil),         // 4: fastqueue.fsm.Principal
-	(*Origin)(nil),            // 5: fastqueue.fsm.admin.Origin
-	(*Tick)(nil),              // 6: fastqueue.fsm.admin.Tick
-	(*InitCluster)(nil),       // 7: fastqueue.fsm.admin.InitCluster
-	(*PutMember)(nil),         // 8: fastqueue.fsm.admin.PutMember
-	(*RemoveMember)(nil),      // 9: fastqueue.fsm.admin.RemoveMember
-	(*PutJoinKey)(nil),        // 10: fastqueue.fsm.admin.PutJoinKey
-	(*RemoveJoinKey)(nil),     // 11: fastqueue.fsm.admin.RemoveJoinKey
-	(*RegisterSession)(nil),   // 12: fastqueue.fsm.admin.RegisterSession
-	(*RaiseLevel)(nil),        // 13: fastqueue.fsm.admin.RaiseLevel
-	(*RotateKeys)(nil),        // 14: fastqueue.fsm.admin.RotateKeys
-	(*Authorize)(nil),         // 15: fastqueue.fsm.admin.Authorize
-	(*PauseCluster)(nil),      // 16: fastqueue.fsm.admin.PauseCluster
-	(*RegisterUser)(nil),      // 17: fastqueue.fsm.admin.RegisterUser
-	(*Login)(nil),             // 18: fastqueue.fsm.admin.Login
-	(*RefreshToken)(nil),      // 19: fastqueue.fsm.admin.RefreshToken
-	(*ChangePassword)(nil),    // 20: fastqueue.fsm.admin.ChangePassword
-	(*DeleteUser)(nil),        // 21: fastqueue.fsm.admin.DeleteUser
-	(*Logout)(nil),            // 22: fastqueue.fsm.admin.Logout
-	(*SetRights)(nil),         // 23: fastqueue.fsm.admin.SetRights
-	(*ResetPassword)(nil),     // 24: fastqueue.fsm.admin.ResetPassword
-	(*CreateAPIKey)(nil),      // 25: fastqueue.fsm.admin.CreateAPIKey
-	(*DeleteAPIKey)(nil),      // 26: fastqueue.fsm.admin.DeleteAPIKey
-	(*UpdateAPIKey)(nil),      // 27: fastqueue.fsm.admin.UpdateAPIKey
-	(*RecordKeyUse)(nil),      // 28: fastqueue.fsm.admin.RecordKeyUse
-	(*Issuer)(nil),            // 29: fastqueue.fsm.admin.Issuer
-	(*DeleteIssuer)(nil),      // 30: fastqueue.fsm.admin.DeleteIssuer
-	(*PutQuota)(nil),          // 31: fastqueue.fsm.admin.PutQuota
-	(*DeleteQuota)(nil),       // 32: fastqueue.fsm.admin.DeleteQuota
-	(*CreateQueue)(nil),       // 33: fastqueue.fsm.admin.CreateQueue
-	(*UpdateQueue)(nil),       // 34: fastqueue.fsm.admin.UpdateQueue
-	(*DeleteQueue)(nil),       // 35: fastqueue.fsm.admin.DeleteQueue
-	(*PurgeQueue)(nil),        // 36: fastqueue.fsm.admin.PurgeQueue
-	(*DeleteIdleQueue)(nil),   // 37: fastqueue.fsm.admin.DeleteIdleQueue
-	(*CreateTask)(nil),        // 38: fastqueue.fsm.admin.CreateTask
-	(*StepTask)(nil),          // 39: fastqueue.fsm.admin.StepTask
-	(*UpdateTask)(nil),        // 40: fastqueue.fsm.admin.UpdateTask
-	(*CancelTask)(nil),        // 41: fastqueue.fsm.admin.CancelTask
-	(*CreateSchedule)(nil),    // 42: fastqueue.fsm.admin.CreateSchedule
-	(*UpdateSchedule)(nil),    // 43: fastqueue.fsm.admin.UpdateSchedule
-	(*DeleteSchedule)(nil),    // 44: fastqueue.fsm.admin.DeleteSchedule
-	(*FireSchedule)(nil),      // 45: fastqueue.fsm.admin.FireSchedule
-	(*CreateSet)(nil),         // 46: fastqueue.fsm.admin.CreateSet
-	(*SealSet)(nil),           // 47: fastqueue.fsm.admin.SealSet
-	(*DeleteSet)(nil),         // 48: fastqueue.fsm.admin.DeleteSet
-	(*TrimFinished)(nil),      // 49: fastqueue.fsm.admin.TrimFinished
-	(*SendMessage)(nil),       // 50: fastqueue.fsm.SendMessage
-	(*ReceiveMessage)(nil),    // 51: fastqueue.fsm.ReceiveMessage
-	(*DeleteMessage)(nil),     // 52: fastqueue.fsm.DeleteMessage
-	(*ReturnMessage)(nil),     // 53: fastqueue.fsm.ReturnMessage
-	(*ChangeVisibility)(nil),  // 54: fastqueue.fsm.ChangeVisibility
-	(*Merged)(nil),            // 55: fastqueue.fsm.Merged
-	(*SignalMessage)(nil),     // 56: fastqueue.fsm.SignalMessage
-	(*Error)(nil),             // 57: fastqueue.fsm.Error
-	(*AuditRecord)(nil),       // 58: fastqueue.fsm.admin.AuditRecord
-	(*Warning)(nil),           // 59: fastqueue.fsm.Warning
-	(*User)(nil),              // 60: fastqueue.fsm.admin.User
-	(*TokenFamily)(nil),       // 61: fastqueue.fsm.admin.TokenFamily
-	(*QueueInfo)(nil),         // 62: fastqueue.fsm.admin.QueueInfo
-	(*SendResult)(nil),        // 63: fastqueue.fsm.SendResult
-	(*ReceiveResult)(nil),     // 64: fastqueue.fsm.ReceiveResult
-	(*DeleteResult)(nil),      // 65: fastqueue.fsm.DeleteResult
-	(*APIKey)(nil),            // 66: fastqueue.fsm.admin.APIKey
-	(*JoinKey)(nil),           // 67: fastqueue.fsm.admin.JoinKey
-	(*RegisteredSession)(nil), // 68: fastqueue.fsm.admin.RegisteredSession
-	(*ReturnResult)(nil),      // 69: fastqueue.fsm.ReturnResult
-	(*Task)(nil),              // 70: fastqueue.fsm.admin.Task
-	(*Schedule)(nil),          // 71: fastqueue.fsm.admin.Schedule
-	(*MergedResult)(nil),      // 72: fastqueue.fsm.MergedResult
-	(*Set)(nil),               // 73: fastqueue.fsm.admin.Set
-	(*QuotaInfo)(nil),         // 74: fastqueue.fsm.admin.QuotaInfo
+	(Replayed)(0),                   // 0: fastqueue.fsm.Replayed
+	(*Command)(nil),                 // 1: fastqueue.fsm.Command
+	(*Session)(nil),                 // 2: fastqueue.fsm.Session
+	(*Result)(nil),                  // 3: fastqueue.fsm.Result
+	(*Principal)(nil),               // 4: fastqueue.fsm.Principal
+	(*Origin)(nil),                  // 5: fastqueue.fsm.admin.Origin
+	(*Tick)(nil),                    // 6: fastqueue.fsm.admin.Tick
+	(*InitCluster)(nil),             // 7: fastqueue.fsm.admin.InitCluster
+	(*PutMember)(nil),               // 8: fastqueue.fsm.admin.PutMember
+	(*RemoveMember)(nil),            // 9: fastqueue.fsm.admin.RemoveMember
+	(*PutJoinKey)(nil),              // 10: fastqueue.fsm.admin.PutJoinKey
+	(*RemoveJoinKey)(nil),           // 11: fastqueue.fsm.admin.RemoveJoinKey
+	(*RegisterSession)(nil),         // 12: fastqueue.fsm.admin.RegisterSession
+	(*RaiseLevel)(nil),              // 13: fastqueue.fsm.admin.RaiseLevel
+	(*RotateKeys)(nil),              // 14: fastqueue.fsm.admin.RotateKeys
+	(*Authorize)(nil),               // 15: fastqueue.fsm.admin.Authorize
+	(*PauseCluster)(nil),            // 16: fastqueue.fsm.admin.PauseCluster
+	(*RegisterUser)(nil),            // 17: fastqueue.fsm.admin.RegisterUser
+	(*Login)(nil),                   // 18: fastqueue.fsm.admin.Login
+	(*RefreshToken)(nil),            // 19: fastqueue.fsm.admin.RefreshToken
+	(*ChangePassword)(nil),          // 20: fastqueue.fsm.admin.ChangePassword
+	(*DeleteUser)(nil),              // 21: fastqueue.fsm.admin.DeleteUser
+	(*Logout)(nil),                  // 22: fastqueue.fsm.admin.Logout
+	(*SetRights)(nil),               // 23: fastqueue.fsm.admin.SetRights
+	(*ResetPassword)(nil),           // 24: fastqueue.fsm.admin.ResetPassword
+	(*CreateAPIKey)(nil),            // 25: fastqueue.fsm.admin.CreateAPIKey
+	(*DeleteAPIKey)(nil),            // 26: fastqueue.fsm.admin.DeleteAPIKey
+	(*UpdateAPIKey)(nil),            // 27: fastqueue.fsm.admin.UpdateAPIKey
+	(*RecordKeyUse)(nil),            // 28: fastqueue.fsm.admin.RecordKeyUse
+	(*Issuer)(nil),                  // 29: fastqueue.fsm.admin.Issuer
+	(*DeleteIssuer)(nil),            // 30: fastqueue.fsm.admin.DeleteIssuer
+	(*PutQuota)(nil),                // 31: fastqueue.fsm.admin.PutQuota
+	(*DeleteQuota)(nil),             // 32: fastqueue.fsm.admin.DeleteQuota
+	(*CreateQueue)(nil),             // 33: fastqueue.fsm.admin.CreateQueue
+	(*UpdateQueue)(nil),             // 34: fastqueue.fsm.admin.UpdateQueue
+	(*DeleteQueue)(nil),             // 35: fastqueue.fsm.admin.DeleteQueue
+	(*PurgeQueue)(nil),              // 36: fastqueue.fsm.admin.PurgeQueue
+	(*DeleteIdleQueue)(nil),         // 37: fastqueue.fsm.admin.DeleteIdleQueue
+	(*CreateTask)(nil),              // 38: fastqueue.fsm.admin.CreateTask
+	(*StepTask)(nil),                // 39: fastqueue.fsm.admin.StepTask
+	(*UpdateTask)(nil),              // 40: fastqueue.fsm.admin.UpdateTask
+	(*CancelTask)(nil),              // 41: fastqueue.fsm.admin.CancelTask
+	(*CreateSchedule)(nil),          // 42: fastqueue.fsm.admin.CreateSchedule
+	(*UpdateSchedule)(nil),          // 43: fastqueue.fsm.admin.UpdateSchedule
+	(*DeleteSchedule)(nil),          // 44: fastqueue.fsm.admin.DeleteSchedule
+	(*FireSchedule)(nil),            // 45: fastqueue.fsm.admin.FireSchedule
+	(*PutCustomerSchedule)(nil),     // 46: fastqueue.fsm.admin.PutCustomerSchedule
+	(*DeleteCustomerSchedules)(nil), // 47: fastqueue.fsm.admin.DeleteCustomerSchedules
+	(*FireCustomerSchedules)(nil),   // 48: fastqueue.fsm.admin.FireCustomerSchedules
+	(*CreateSet)(nil),               // 49: fastqueue.fsm.admin.CreateSet
+	(*SealSet)(nil),                 // 50: fastqueue.fsm.admin.SealSet
+	(*DeleteSet)(nil),               // 51: fastqueue.fsm.admin.DeleteSet
+	(*TrimFinished)(nil),            // 52: fastqueue.fsm.admin.TrimFinished
+	(*SendMessage)(nil),             // 53: fastqueue.fsm.SendMessage
+	(*ReceiveMessage)(nil),          // 54: fastqueue.fsm.ReceiveMessage
+	(*DeleteMessage)(nil),           // 55: fastqueue.fsm.DeleteMessage
+	(*ReturnMessage)(nil),           // 56: fastqueue.fsm.ReturnMessage
+	(*ChangeVisibility)(nil),        // 57: fastqueue.fsm.ChangeVisibility
+	(*Merged)(nil),                  // 58: fastqueue.fsm.Merged
+	(*SignalMessage)(nil),           // 59: fastqueue.fsm.SignalMessage
+	(*Error)(nil),                   // 60: fastqueue.fsm.Error
+	(*AuditRecord)(nil),             // 61: fastqueue.fsm.admin.AuditRecord
+	(*Warning)(nil),                 // 62: fastqueue.fsm.Warning
+	(*User)(nil),                    // 63: fastqueue.fsm.admin.User
+	(*TokenFamily)(nil),             // 64: fastqueue.fsm.admin.TokenFamily
+	(*QueueInfo)(nil),               // 65: fastqueue.fsm.admin.QueueInfo
+	(*SendResult)(nil),              // 66: fastqueue.fsm.SendResult
+	(*ReceiveResult)(nil),           // 67: fastqueue.fsm.ReceiveResult
+	(*DeleteResult)(nil),            // 68: fastqueue.fsm.DeleteResult
+	(*APIKey)(nil),                  // 69: fastqueue.fsm.admin.APIKey
+	(*JoinKey)(nil),                 // 70: fastqueue.fsm.admin.JoinKey
+	(*RegisteredSession)(nil),       // 71: fastqueue.fsm.admin.RegisteredSession
+	(*ReturnResult)(nil),            // 72: fastqueue.fsm.ReturnResult
+	(*Task)(nil),                    // 73: fastqueue.fsm.admin.Task
+	(*Schedule)(nil),                // 74: fastqueue.fsm.admin.Schedule
+	(*MergedResult)(nil),            // 75: fastqueue.fsm.MergedResult
+	(*Set)(nil),                     // 76: fastqueue.fsm.admin.Set
+	(*QuotaInfo)(nil),               // 77: fastqueue.fsm.admin.QuotaInfo
 }
 var file_fsm_fsmpb_command_proto_depIdxs = []int32{
 	4,  // 0: fastqueue.fsm.Command.principal:type_name -> fastqueue.fsm.Principal
@@ -1675,44 +1747,47 @@ var file_fsm_fsmpb_command_proto_depIdxs = []int32{
 	43, // 40: fastqueue.fsm.Command.update_schedule:type_name -> fastqueue.fsm.admin.UpdateSchedule
 	44, // 41: fastqueue.fsm.Command.delete_schedule:type_name -> fastqueue.fsm.admin.DeleteSchedule
 	45, // 42: fastqueue.fsm.Command.fire_schedule:type_name -> fastqueue.fsm.admin.FireSchedule
-	46, // 43: fastqueue.fsm.Command.create_set:type_name -> fastqueue.fsm.admin.CreateSet
-	47, // 44: fastqueue.fsm.Command.seal_set:type_name -> fastqueue.fsm.admin.SealSet
-	48, // 45: fastqueue.fsm.Command.delete_set:type_name -> fastqueue.fsm.admin.DeleteSet
-	49, // 46: fastqueue.fsm.Command.trim_finished:type_name -> fastqueue.fsm.admin.TrimFinished
-	50, // 47: fastqueue.fsm.Command.send_message:type_name -> fastqueue.fsm.SendMessage
-	51, // 48: fastqueue.fsm.Command.receive_message:type_name -> fastqueue.fsm.ReceiveMessage
-	52, // 49: fastqueue.fsm.Command.delete_message:type_name -> fastqueue.fsm.DeleteMessage
-	53, // 50: fastqueue.fsm.Command.return_message:type_name -> fastqueue.fsm.ReturnMessage
-	54, // 51: fastqueue.fsm.Command.change_visibility:type_name -> fastqueue.fsm.ChangeVisibility
-	55, // 52: fastqueue.fsm.Command.merged_sends:type_name -> fastqueue.fsm.Merged
-	55, // 53: fastqueue.fsm.Command.merged:type_name -> fastqueue.fsm.Merged
-	56, // 54: fastqueue.fsm.Command.signal_message:type_name -> fastqueue.fsm.SignalMessage
-	57, // 55: fastqueue.fsm.Result.error:type_name -> fastqueue.fsm.Error
-	0,  // 56: fastqueue.fsm.Result.replayed:type_name -> fastqueue.fsm.Replayed
-	58, // 57: fastqueue.fsm.Result.audit:type_name -> fastqueue.fsm.admin.AuditRecord
-	59, // 58: fastqueue.fsm.Result.warnings:type_name -> fastqueue.fsm.Warning
-	60, // 59: fastqueue.fsm.Result.user:type_name -> fastqueue.fsm.admin.User
-	61, // 60: fastqueue.fsm.Result.family:type_name -> fastqueue.fsm.admin.TokenFamily
-	62, // 61: fastqueue.fsm.Result.queue:type_name -> fastqueue.fsm.admin.QueueInfo
-	63, // 62: fastqueue.fsm.Result.send:type_name -> fastqueue.fsm.SendResult
-	64, // 63: fastqueue.fsm.Result.receive:type_name -> fastqueue.fsm.ReceiveResult
-	65, // 64: fastqueue.fsm.Result.delete:type_name -> fastqueue.fsm.DeleteResult
-	65, // 65: fastqueue.fsm.Result.change_visibility:type_name -> fastqueue.fsm.DeleteResult
-	66, // 66: fastqueue.fsm.Result.api_key:type_name -> fastqueue.fsm.admin.APIKey
-	67, // 67: fastqueue.fsm.Result.join_key:type_name -> fastqueue.fsm.admin.JoinKey
-	68, // 68: fastqueue.fsm.Result.session:type_name -> fastqueue.fsm.admin.RegisteredSession
-	69, // 69: fastqueue.fsm.Result.return:type_name -> fastqueue.fsm.ReturnResult
-	70, // 70: fastqueue.fsm.Result.task:type_name -> fastqueue.fsm.admin.Task
-	71, // 71: fastqueue.fsm.Result.schedule:type_name -> fastqueue.fsm.admin.Schedule
-	72, // 72: fastqueue.fsm.Result.merged:type_name -> fastqueue.fsm.MergedResult
-	73, // 73: fastqueue.fsm.Result.set:type_name -> fastqueue.fsm.admin.Set
-	29, // 74: fastqueue.fsm.Result.issuer:type_name -> fastqueue.fsm.admin.Issuer
-	74, // 75: fastqueue.fsm.Result.quota:type_name -> fastqueue.fsm.admin.QuotaInfo
-	76, // [76:76] is the sub-list for method output_type
-	76, // [76:76] is the sub-list for method input_type
-	76, // [76:76] is the sub-list for extension type_name
-	76, // [76:76] is the sub-list for extension extendee
-	0,  // [0:76] is the sub-list for field type_name
+	46, // 43: fastqueue.fsm.Command.put_customer_schedule:type_name -> fastqueue.fsm.admin.PutCustomerSchedule
+	47, // 44: fastqueue.fsm.Command.delete_customer_schedules:type_name -> fastqueue.fsm.admin.DeleteCustomerSchedules
+	48, // 45: fastqueue.fsm.Command.fire_customer_schedules:type_name -> fastqueue.fsm.admin.FireCustomerSchedules
+	49, // 46: fastqueue.fsm.Command.create_set:type_name -> fastqueue.fsm.admin.CreateSet
+	50, // 47: fastqueue.fsm.Command.seal_set:type_name -> fastqueue.fsm.admin.SealSet
+	51, // 48: fastqueue.fsm.Command.delete_set:type_name -> fastqueue.fsm.admin.DeleteSet
+	52, // 49: fastqueue.fsm.Command.trim_finished:type_name -> fastqueue.fsm.admin.TrimFinished
+	53, // 50: fastqueue.fsm.Command.send_message:type_name -> fastqueue.fsm.SendMessage
+	54, // 51: fastqueue.fsm.Command.receive_message:type_name -> fastqueue.fsm.ReceiveMessage
+	55, // 52: fastqueue.fsm.Command.delete_message:type_name -> fastqueue.fsm.DeleteMessage
+	56, // 53: fastqueue.fsm.Command.return_message:type_name -> fastqueue.fsm.ReturnMessage
+	57, // 54: fastqueue.fsm.Command.change_visibility:type_name -> fastqueue.fsm.ChangeVisibility
+	58, // 55: fastqueue.fsm.Command.merged_sends:type_name -> fastqueue.fsm.Merged
+	58, // 56: fastqueue.fsm.Command.merged:type_name -> fastqueue.fsm.Merged
+	59, // 57: fastqueue.fsm.Command.signal_message:type_name -> fastqueue.fsm.SignalMessage
+	60, // 58: fastqueue.fsm.Result.error:type_name -> fastqueue.fsm.Error
+	0,  // 59: fastqueue.fsm.Result.replayed:type_name -> fastqueue.fsm.Replayed
+	61, // 60: fastqueue.fsm.Result.audit:type_name -> fastqueue.fsm.admin.AuditRecord
+	62, // 61: fastqueue.fsm.Result.warnings:type_name -> fastqueue.fsm.Warning
+	63, // 62: fastqueue.fsm.Result.user:type_name -> fastqueue.fsm.admin.User
+	64, // 63: fastqueue.fsm.Result.family:type_name -> fastqueue.fsm.admin.TokenFamily
+	65, // 64: fastqueue.fsm.Result.queue:type_name -> fastqueue.fsm.admin.QueueInfo
+	66, // 65: fastqueue.fsm.Result.send:type_name -> fastqueue.fsm.SendResult
+	67, // 66: fastqueue.fsm.Result.receive:type_name -> fastqueue.fsm.ReceiveResult
+	68, // 67: fastqueue.fsm.Result.delete:type_name -> fastqueue.fsm.DeleteResult
+	68, // 68: fastqueue.fsm.Result.change_visibility:type_name -> fastqueue.fsm.DeleteResult
+	69, // 69: fastqueue.fsm.Result.api_key:type_name -> fastqueue.fsm.admin.APIKey
+	70, // 70: fastqueue.fsm.Result.join_key:type_name -> fastqueue.fsm.admin.JoinKey
+	71, // 71: fastqueue.fsm.Result.session:type_name -> fastqueue.fsm.admin.RegisteredSession
+	72, // 72: fastqueue.fsm.Result.return:type_name -> fastqueue.fsm.ReturnResult
+	73, // 73: fastqueue.fsm.Result.task:type_name -> fastqueue.fsm.admin.Task
+	74, // 74: fastqueue.fsm.Result.schedule:type_name -> fastqueue.fsm.admin.Schedule
+	75, // 75: fastqueue.fsm.Result.merged:type_name -> fastqueue.fsm.MergedResult
+	76, // 76: fastqueue.fsm.Result.set:type_name -> fastqueue.fsm.admin.Set
+	29, // 77: fastqueue.fsm.Result.issuer:type_name -> fastqueue.fsm.admin.Issuer
+	77, // 78: fastqueue.fsm.Result.quota:type_name -> fastqueue.fsm.admin.QuotaInfo
+	79, // [79:79] is the sub-list for method output_type
+	79, // [79:79] is the sub-list for method input_type
+	79, // [79:79] is the sub-list for extension type_name
+	79, // [79:79] is the sub-list for extension extendee
+	0,  // [0:79] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_command_proto_init() }
@@ -1721,6 +1796,7 @@ func file_fsm_fsmpb_command_proto_init() {
 		return
 	}
 	file_fsm_fsmpb_admin_proto_init()
+	file_fsm_fsmpb_level_proto_init()
 	file_fsm_fsmpb_merged_proto_init()
 	file_fsm_fsmpb_message_proto_init()
 	file_fsm_fsmpb_set_proto_init()
@@ -1766,6 +1842,9 @@ func file_fsm_fsmpb_command_proto_init() {
 		(*Command_UpdateSchedule)(nil),
 		(*Command_DeleteSchedule)(nil),
 		(*Command_FireSchedule)(nil),
+		(*Command_PutCustomerSchedule)(nil),
+		(*Command_DeleteCustomerSchedules)(nil),
+		(*Command_FireCustomerSchedules)(nil),
 		(*Command_CreateSet)(nil),
 		(*Command_SealSet)(nil),
 		(*Command_DeleteSet)(nil),
@@ -1799,6 +1878,7 @@ func file_fsm_fsmpb_command_proto_init() {
 		(*Result_Signalled)(nil),
 		(*Result_WasPaused)(nil),
 		(*Result_Quota)(nil),
+		(*Result_DeletedSchedules)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

@@ -3531,6 +3531,7 @@ type QueueSettings struct {
 	Edition              uint32                 `protobuf:"varint,32,opt,name=edition,proto3" json:"edition,omitempty"`                                                             // 0: the first one. See fsm/edition.go
 	Limiter              uint32                 `protobuf:"varint,33,opt,name=limiter,proto3" json:"limiter,omitempty"`                                                             // 1: it stores nothing, and limits its members. Never changes
 	LimitedBy            string                 `protobuf:"bytes,34,opt,name=limited_by,json=limitedBy,proto3" json:"limited_by,omitempty"`                                         // the name of an existing limiter. Empty: none
+	MaxSchedules         uint32                 `protobuf:"varint,45,opt,name=max_schedules,json=maxSchedules,proto3" json:"max_schedules,omitempty"`                               // see fsm/customer_schedule.go
 	Interruptible        uint32                 `protobuf:"varint,35,opt,name=interruptible,proto3" json:"interruptible,omitempty"`                                                 // 1: see fsm/interruption.go
 	unknownFields        protoimpl.UnknownFields
 	sizeCache            protoimpl.SizeCache
@@ -3804,6 +3805,13 @@ func (x *QueueSettings) GetLimitedBy() string {
 	return ""
 }
 
+func (x *QueueSettings) GetMaxSchedules() uint32 {
+	if x != nil {
+		return x.MaxSchedules
+	}
+	return 0
+}
+
 func (x *QueueSettings) GetInterruptible() uint32 {
 	if x != nil {
 		return x.Interruptible
@@ -3900,26 +3908,27 @@ type Queue struct {
 	HidesSteps  bool                   `protobuf:"varint,34,opt,name=hides_steps,json=hidesSteps,proto3" json:"hides_steps,omitempty"`      // whoever has set dead_letter_queue could not receive there
 	Notices     *Notices               `protobuf:"bytes,35,opt,name=notices,proto3" json:"notices,omitempty"`                               // absent: no notice has ever had to wait
 	// See fsm/bytes.go.
-	OpenBytes       int64            `protobuf:"varint,36,opt,name=open_bytes,json=openBytes,proto3" json:"open_bytes,omitempty"`
-	FinishedBytes   int64            `protobuf:"varint,37,opt,name=finished_bytes,json=finishedBytes,proto3" json:"finished_bytes,omitempty"`
-	StalledAbove    int64            `protobuf:"varint,38,opt,name=stalled_above,json=stalledAbove,proto3" json:"stalled_above,omitempty"`           // open_bytes at which it delivers again; 0: it delivers
-	HoldsFrom       uint64           `protobuf:"varint,39,opt,name=holds_from,json=holdsFrom,proto3" json:"holds_from,omitempty"`                    // new jobs are held back while so many wait; 0: no hold
-	Draining        uint64           `protobuf:"varint,40,opt,name=draining,proto3" json:"draining,omitempty"`                                       // the job that a stalled queue takes to its end; 0: none yet
-	Pause           *JobPause        `protobuf:"bytes,41,opt,name=pause,proto3" json:"pause,omitempty"`                                              // absent: none
-	PausedReady     uint64           `protobuf:"varint,42,opt,name=paused_ready,json=pausedReady,proto3" json:"paused_ready,omitempty"`              // ready messages of paused groups
-	Limiter         *Limiter         `protobuf:"bytes,43,opt,name=limiter,proto3" json:"limiter,omitempty"`                                          // absent: the queue is no limiter
-	WaitingGroups   uint64           `protobuf:"varint,44,opt,name=waiting_groups,json=waitingGroups,proto3" json:"waiting_groups,omitempty"`        // groups with Group.waits
-	FullTargets     []uint64         `protobuf:"varint,45,rep,packed,name=full_targets,json=fullTargets,proto3" json:"full_targets,omitempty"`       // IDs of queues, sorted. See fsm/limiter_target.go
-	WaitingReady    uint64           `protobuf:"varint,46,opt,name=waiting_ready,json=waitingReady,proto3" json:"waiting_ready,omitempty"`           // ready messages of the groups with Group.waits
-	ServedMs        int64            `protobuf:"varint,47,opt,name=served_ms,json=servedMs,proto3" json:"served_ms,omitempty"`                       // when it last delivered a job as a member of a limiter. Only level 6 reads it
-	SelfRegistered  bool             `protobuf:"varint,48,opt,name=self_registered,json=selfRegistered,proto3" json:"self_registered,omitempty"`     // a self-registered user has created it. See fsm/self_registered.go
-	ProtectedMs     int64            `protobuf:"varint,49,opt,name=protected_ms,json=protectedMs,proto3" json:"protected_ms,omitempty"`              // see fsm/loss.go
-	TurnsLeft       uint64           `protobuf:"varint,50,opt,name=turns_left,json=turnsLeft,proto3" json:"turns_left,omitempty"`                    // how many more turns of groups this member can get. See fsm/limiter_reserve.go
-	ClaimedGroup    uint64           `protobuf:"varint,51,opt,name=claimed_group,json=claimedGroup,proto3" json:"claimed_group,omitempty"`           // the hash of the group that is reserved even for a busy worker; 0: none
-	FullTargetWatch *FullTargetWatch `protobuf:"bytes,52,opt,name=full_target_watch,json=fullTargetWatch,proto3" json:"full_target_watch,omitempty"` // absent: no look since the latest write to a full target
-	PlainPause      *JobPause        `protobuf:"bytes,60,opt,name=plain_pause,json=plainPause,proto3" json:"plain_pause,omitempty"`                  // of the messages without a group. Absent: none
-	KeyUse          KeyUse           `protobuf:"varint,65,opt,name=key_use,json=keyUse,proto3,enum=fastqueue.fsm.KeyUse" json:"key_use,omitempty"`
-	HadOutput       bool             `protobuf:"varint,70,opt,name=had_output,json=hadOutput,proto3" json:"had_output,omitempty"` // one of its jobs has stored output since the last purge
+	OpenBytes       int64              `protobuf:"varint,36,opt,name=open_bytes,json=openBytes,proto3" json:"open_bytes,omitempty"`
+	FinishedBytes   int64              `protobuf:"varint,37,opt,name=finished_bytes,json=finishedBytes,proto3" json:"finished_bytes,omitempty"`
+	StalledAbove    int64              `protobuf:"varint,38,opt,name=stalled_above,json=stalledAbove,proto3" json:"stalled_above,omitempty"`           // open_bytes at which it delivers again; 0: it delivers
+	HoldsFrom       uint64             `protobuf:"varint,39,opt,name=holds_from,json=holdsFrom,proto3" json:"holds_from,omitempty"`                    // new jobs are held back while so many wait; 0: no hold
+	Draining        uint64             `protobuf:"varint,40,opt,name=draining,proto3" json:"draining,omitempty"`                                       // the job that a stalled queue takes to its end; 0: none yet
+	Pause           *JobPause          `protobuf:"bytes,41,opt,name=pause,proto3" json:"pause,omitempty"`                                              // absent: none
+	PausedReady     uint64             `protobuf:"varint,42,opt,name=paused_ready,json=pausedReady,proto3" json:"paused_ready,omitempty"`              // ready messages of paused groups
+	Limiter         *Limiter           `protobuf:"bytes,43,opt,name=limiter,proto3" json:"limiter,omitempty"`                                          // absent: the queue is no limiter
+	WaitingGroups   uint64             `protobuf:"varint,44,opt,name=waiting_groups,json=waitingGroups,proto3" json:"waiting_groups,omitempty"`        // groups with Group.waits
+	FullTargets     []uint64           `protobuf:"varint,45,rep,packed,name=full_targets,json=fullTargets,proto3" json:"full_targets,omitempty"`       // IDs of queues, sorted. See fsm/limiter_target.go
+	WaitingReady    uint64             `protobuf:"varint,46,opt,name=waiting_ready,json=waitingReady,proto3" json:"waiting_ready,omitempty"`           // ready messages of the groups with Group.waits
+	ServedMs        int64              `protobuf:"varint,47,opt,name=served_ms,json=servedMs,proto3" json:"served_ms,omitempty"`                       // when it last delivered a job as a member of a limiter. Only level 6 reads it
+	SelfRegistered  bool               `protobuf:"varint,48,opt,name=self_registered,json=selfRegistered,proto3" json:"self_registered,omitempty"`     // a self-registered user has created it. See fsm/self_registered.go
+	ProtectedMs     int64              `protobuf:"varint,49,opt,name=protected_ms,json=protectedMs,proto3" json:"protected_ms,omitempty"`              // see fsm/loss.go
+	TurnsLeft       uint64             `protobuf:"varint,50,opt,name=turns_left,json=turnsLeft,proto3" json:"turns_left,omitempty"`                    // how many more turns of groups this member can get. See fsm/limiter_reserve.go
+	ClaimedGroup    uint64             `protobuf:"varint,51,opt,name=claimed_group,json=claimedGroup,proto3" json:"claimed_group,omitempty"`           // the hash of the group that is reserved even for a busy worker; 0: none
+	FullTargetWatch *FullTargetWatch   `protobuf:"bytes,52,opt,name=full_target_watch,json=fullTargetWatch,proto3" json:"full_target_watch,omitempty"` // absent: no look since the latest write to a full target
+	PlainPause      *JobPause          `protobuf:"bytes,60,opt,name=plain_pause,json=plainPause,proto3" json:"plain_pause,omitempty"`                  // of the messages without a group. Absent: none
+	Schedules       *CustomerSchedules `protobuf:"bytes,85,opt,name=schedules,proto3" json:"schedules,omitempty"`                                      // absent: it has none
+	KeyUse          KeyUse             `protobuf:"varint,65,opt,name=key_use,json=keyUse,proto3,enum=fastqueue.fsm.KeyUse" json:"key_use,omitempty"`
+	HadOutput       bool               `protobuf:"varint,70,opt,name=had_output,json=hadOutput,proto3" json:"had_output,omitempty"` // one of its jobs has stored output since the last purge
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -4318,6 +4327,13 @@ func (x *Queue) GetPlainPause() *JobPause {
 	return nil
 }
 
+func (x *Queue) GetSchedules() *CustomerSchedules {
+	if x != nil {
+		return x.Schedules
+	}
+	return nil
+}
+
 func (x *Queue) GetKeyUse() KeyUse {
 	if x != nil {
 		return x.KeyUse
@@ -4332,6 +4348,75 @@ func (x *Queue) GetHadOutput() bool {
 	return false
 }
 
+// CustomerSchedules has the counters of the schedules of a queue. See fsm/customer_schedule.go.
+type CustomerSchedules struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Count         uint64                 `protobuf:"varint,1,opt,name=count,proto3" json:"count,omitempty"`
+	Bytes         int64                  `protobuf:"varint,2,opt,name=bytes,proto3" json:"bytes,omitempty"`                    // they count for the quota, and are no part of Queue.open_bytes
+	FirstMs       int64                  `protobuf:"varint,3,opt,name=first_ms,json=firstMs,proto3" json:"first_ms,omitempty"` // the earliest Schedule.next_ms; 0: none has one
+	FirstId       string                 `protobuf:"bytes,4,opt,name=first_id,json=firstId,proto3" json:"first_id,omitempty"`  // the lowest ID with that time
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CustomerSchedules) Reset() {
+	*x = CustomerSchedules{}
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[41]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CustomerSchedules) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CustomerSchedules) ProtoMessage() {}
+
+func (x *CustomerSchedules) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[41]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CustomerSchedules.ProtoReflect.Descriptor instead.
+func (*CustomerSchedules) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{41}
+}
+
+func (x *CustomerSchedules) GetCount() uint64 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *CustomerSchedules) GetBytes() int64 {
+	if x != nil {
+		return x.Bytes
+	}
+	return 0
+}
+
+func (x *CustomerSchedules) GetFirstMs() int64 {
+	if x != nil {
+		return x.FirstMs
+	}
+	return 0
+}
+
+func (x *CustomerSchedules) GetFirstId() string {
+	if x != nil {
+		return x.FirstId
+	}
+	return ""
+}
+
 // FullTargetWatch is the result of the latest look at the full targets of a queue. See fsm/limiter_target.go.
 type FullTargetWatch struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4343,7 +4428,7 @@ type FullTargetWatch struct {
 
 func (x *FullTargetWatch) Reset() {
 	*x = FullTargetWatch{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[41]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4355,7 +4440,7 @@ func (x *FullTargetWatch) String() string {
 func (*FullTargetWatch) ProtoMessage() {}
 
 func (x *FullTargetWatch) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[41]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4368,7 +4453,7 @@ func (x *FullTargetWatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FullTargetWatch.ProtoReflect.Descriptor instead.
 func (*FullTargetWatch) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{41}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *FullTargetWatch) GetJobs() uint64 {
@@ -4397,7 +4482,7 @@ type Limiter struct {
 
 func (x *Limiter) Reset() {
 	*x = Limiter{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[42]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4409,7 +4494,7 @@ func (x *Limiter) String() string {
 func (*Limiter) ProtoMessage() {}
 
 func (x *Limiter) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[42]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4422,7 +4507,7 @@ func (x *Limiter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Limiter.ProtoReflect.Descriptor instead.
 func (*Limiter) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{42}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Limiter) GetLine() []*Ticket {
@@ -4459,7 +4544,7 @@ type Ticket struct {
 
 func (x *Ticket) Reset() {
 	*x = Ticket{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[43]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4471,7 +4556,7 @@ func (x *Ticket) String() string {
 func (*Ticket) ProtoMessage() {}
 
 func (x *Ticket) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[43]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4484,7 +4569,7 @@ func (x *Ticket) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ticket.ProtoReflect.Descriptor instead.
 func (*Ticket) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{43}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Ticket) GetMember() uint64 {
@@ -4529,7 +4614,7 @@ type Notices struct {
 
 func (x *Notices) Reset() {
 	*x = Notices{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[44]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4541,7 +4626,7 @@ func (x *Notices) String() string {
 func (*Notices) ProtoMessage() {}
 
 func (x *Notices) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[44]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4554,7 +4639,7 @@ func (x *Notices) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notices.ProtoReflect.Descriptor instead.
 func (*Notices) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{44}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Notices) GetFirst() uint64 {
@@ -4605,7 +4690,7 @@ type QueueTopics struct {
 
 func (x *QueueTopics) Reset() {
 	*x = QueueTopics{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[45]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4617,7 +4702,7 @@ func (x *QueueTopics) String() string {
 func (*QueueTopics) ProtoMessage() {}
 
 func (x *QueueTopics) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[45]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4630,7 +4715,7 @@ func (x *QueueTopics) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueTopics.ProtoReflect.Descriptor instead.
 func (*QueueTopics) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{45}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *QueueTopics) GetBlocking() []string {
@@ -4674,7 +4759,7 @@ type KeyIndex struct {
 
 func (x *KeyIndex) Reset() {
 	*x = KeyIndex{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[46]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4686,7 +4771,7 @@ func (x *KeyIndex) String() string {
 func (*KeyIndex) ProtoMessage() {}
 
 func (x *KeyIndex) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[46]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4699,7 +4784,7 @@ func (x *KeyIndex) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyIndex.ProtoReflect.Descriptor instead.
 func (*KeyIndex) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{46}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *KeyIndex) GetOpen() uint64 {
@@ -4745,7 +4830,7 @@ type GroupRates struct {
 
 func (x *GroupRates) Reset() {
 	*x = GroupRates{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[47]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4757,7 +4842,7 @@ func (x *GroupRates) String() string {
 func (*GroupRates) ProtoMessage() {}
 
 func (x *GroupRates) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[47]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4770,7 +4855,7 @@ func (x *GroupRates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupRates.ProtoReflect.Descriptor instead.
 func (*GroupRates) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{47}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *GroupRates) GetCount() uint64 {
@@ -4831,7 +4916,7 @@ type GroupRate struct {
 
 func (x *GroupRate) Reset() {
 	*x = GroupRate{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[48]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4843,7 +4928,7 @@ func (x *GroupRate) String() string {
 func (*GroupRate) ProtoMessage() {}
 
 func (x *GroupRate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[48]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4856,7 +4941,7 @@ func (x *GroupRate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupRate.ProtoReflect.Descriptor instead.
 func (*GroupRate) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{48}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *GroupRate) GetRecent() []*Burst {
@@ -4924,7 +5009,7 @@ type FinishedJobs struct {
 
 func (x *FinishedJobs) Reset() {
 	*x = FinishedJobs{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[49]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4936,7 +5021,7 @@ func (x *FinishedJobs) String() string {
 func (*FinishedJobs) ProtoMessage() {}
 
 func (x *FinishedJobs) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[49]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4949,7 +5034,7 @@ func (x *FinishedJobs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishedJobs.ProtoReflect.Descriptor instead.
 func (*FinishedJobs) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{49}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *FinishedJobs) GetCount() uint64 {
@@ -5012,7 +5097,7 @@ type Burst struct {
 
 func (x *Burst) Reset() {
 	*x = Burst{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[50]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5024,7 +5109,7 @@ func (x *Burst) String() string {
 func (*Burst) ProtoMessage() {}
 
 func (x *Burst) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[50]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5037,7 +5122,7 @@ func (x *Burst) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Burst.ProtoReflect.Descriptor instead.
 func (*Burst) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{50}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Burst) GetLastMs() int64 {
@@ -5077,7 +5162,7 @@ type Group struct {
 
 func (x *Group) Reset() {
 	*x = Group{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[51]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5089,7 +5174,7 @@ func (x *Group) String() string {
 func (*Group) ProtoMessage() {}
 
 func (x *Group) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[51]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5102,7 +5187,7 @@ func (x *Group) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Group.ProtoReflect.Descriptor instead.
 func (*Group) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{51}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Group) GetName() string {
@@ -5214,7 +5299,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[52]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5226,7 +5311,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[52]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5239,7 +5324,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{52}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Message) GetSentMs() int64 {
@@ -5357,7 +5442,7 @@ type QueueGroup struct {
 
 func (x *QueueGroup) Reset() {
 	*x = QueueGroup{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[53]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5369,7 +5454,7 @@ func (x *QueueGroup) String() string {
 func (*QueueGroup) ProtoMessage() {}
 
 func (x *QueueGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[53]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5382,7 +5467,7 @@ func (x *QueueGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueGroup.ProtoReflect.Descriptor instead.
 func (*QueueGroup) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{53}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *QueueGroup) GetQueue() uint64 {
@@ -5409,7 +5494,7 @@ type Failures struct {
 
 func (x *Failures) Reset() {
 	*x = Failures{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[54]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5421,7 +5506,7 @@ func (x *Failures) String() string {
 func (*Failures) ProtoMessage() {}
 
 func (x *Failures) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[54]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5434,7 +5519,7 @@ func (x *Failures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failures.ProtoReflect.Descriptor instead.
 func (*Failures) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{54}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Failures) GetFailures() []*Failure {
@@ -5460,7 +5545,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[55]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5472,7 +5557,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[55]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5485,7 +5570,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{55}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Failure) GetDelivery() uint32 {
@@ -5552,13 +5637,14 @@ type Content struct {
 	// AWSTraceHeader of SQS, which does not count for the size.
 	TraceHeader   string       `protobuf:"bytes,3,opt,name=trace_header,json=traceHeader,proto3" json:"trace_header,omitempty"`
 	Compensates   *Compensated `protobuf:"bytes,4,opt,name=compensates,proto3" json:"compensates,omitempty"` // only a rollback sets it
+	Planned       string       `protobuf:"bytes,5,opt,name=planned,proto3" json:"planned,omitempty"`         // only a schedule sets it: the time of this run in RFC 3339
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Content) Reset() {
 	*x = Content{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[56]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5570,7 +5656,7 @@ func (x *Content) String() string {
 func (*Content) ProtoMessage() {}
 
 func (x *Content) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[56]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5583,7 +5669,7 @@ func (x *Content) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Content.ProtoReflect.Descriptor instead.
 func (*Content) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{56}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Content) GetBody() string {
@@ -5614,6 +5700,13 @@ func (x *Content) GetCompensates() *Compensated {
 	return nil
 }
 
+func (x *Content) GetPlanned() string {
+	if x != nil {
+		return x.Planned
+	}
+	return ""
+}
+
 // Compensated tells a compensation what it undoes.
 type Compensated struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5629,7 +5722,7 @@ type Compensated struct {
 
 func (x *Compensated) Reset() {
 	*x = Compensated{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[57]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5641,7 +5734,7 @@ func (x *Compensated) String() string {
 func (*Compensated) ProtoMessage() {}
 
 func (x *Compensated) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[57]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5654,7 +5747,7 @@ func (x *Compensated) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Compensated.ProtoReflect.Descriptor instead.
 func (*Compensated) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{57}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Compensated) GetQueue() string {
@@ -5709,7 +5802,7 @@ type SavedValue struct {
 
 func (x *SavedValue) Reset() {
 	*x = SavedValue{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[58]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5721,7 +5814,7 @@ func (x *SavedValue) String() string {
 func (*SavedValue) ProtoMessage() {}
 
 func (x *SavedValue) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[58]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5734,7 +5827,7 @@ func (x *SavedValue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SavedValue.ProtoReflect.Descriptor instead.
 func (*SavedValue) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{58}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *SavedValue) GetValue() string {
@@ -5766,7 +5859,7 @@ type Attribute struct {
 
 func (x *Attribute) Reset() {
 	*x = Attribute{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[59]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5778,7 +5871,7 @@ func (x *Attribute) String() string {
 func (*Attribute) ProtoMessage() {}
 
 func (x *Attribute) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[59]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5791,7 +5884,7 @@ func (x *Attribute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attribute.ProtoReflect.Descriptor instead.
 func (*Attribute) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{59}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Attribute) GetName() string {
@@ -6161,7 +6254,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\fR\x04name\x12!\n" +
 	"\frequest_hash\x18\x03 \x01(\fR\vrequestHash\x12\x16\n" +
-	"\x06result\x18\x04 \x01(\fR\x06result\"\xa7\n" +
+	"\x06result\x18\x04 \x01(\fR\x06result\"\xd2\n" +
 	"\n" +
 	"\rQueueSettings\x12\x1d\n" +
 	"\n" +
@@ -6202,11 +6295,12 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\aedition\x18  \x01(\rR\aedition\x12\x18\n" +
 	"\alimiter\x18! \x01(\rR\alimiter\x12\x1d\n" +
 	"\n" +
-	"limited_by\x18\" \x01(\tR\tlimitedBy\x12*\n" +
+	"limited_by\x18\" \x01(\tR\tlimitedBy\x12)\n" +
+	"\rmax_schedules\x18- \x01(\rB\x04\x88\xb5\x18\aR\fmaxSchedules\x12*\n" +
 	"\rinterruptible\x18# \x01(\rB\x04\x88\xb5\x18\aR\rinterruptible\"/\n" +
 	"\x03Tag\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value\"\xe6\x0f\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"\xac\x10\n" +
 	"\x05Queue\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x128\n" +
@@ -6272,10 +6366,16 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\rclaimed_group\x183 \x01(\x04B\x04\x88\xb5\x18\aR\fclaimedGroup\x12P\n" +
 	"\x11full_target_watch\x184 \x01(\v2\x1e.fastqueue.fsm.FullTargetWatchB\x04\x88\xb5\x18\aR\x0ffullTargetWatch\x12>\n" +
 	"\vplain_pause\x18< \x01(\v2\x17.fastqueue.fsm.JobPauseB\x04\x88\xb5\x18\aR\n" +
-	"plainPause\x124\n" +
+	"plainPause\x12D\n" +
+	"\tschedules\x18U \x01(\v2 .fastqueue.fsm.CustomerSchedulesB\x04\x88\xb5\x18\aR\tschedules\x124\n" +
 	"\akey_use\x18A \x01(\x0e2\x15.fastqueue.fsm.KeyUseB\x04\x88\xb5\x18\aR\x06keyUse\x12#\n" +
 	"\n" +
-	"had_output\x18F \x01(\bB\x04\x88\xb5\x18\aR\thadOutput\"G\n" +
+	"had_output\x18F \x01(\bB\x04\x88\xb5\x18\aR\thadOutput\"\x8d\x01\n" +
+	"\x11CustomerSchedules\x12\x1a\n" +
+	"\x05count\x18\x01 \x01(\x04B\x04\x88\xb5\x18\aR\x05count\x12\x1a\n" +
+	"\x05bytes\x18\x02 \x01(\x03B\x04\x88\xb5\x18\aR\x05bytes\x12\x1f\n" +
+	"\bfirst_ms\x18\x03 \x01(\x03B\x04\x88\xb5\x18\aR\afirstMs\x12\x1f\n" +
+	"\bfirst_id\x18\x04 \x01(\tB\x04\x88\xb5\x18\aR\afirstId\"G\n" +
 	"\x0fFullTargetWatch\x12\x18\n" +
 	"\x04jobs\x18\x01 \x01(\x04B\x04\x88\xb5\x18\aR\x04jobs\x12\x1a\n" +
 	"\x05stuck\x18\x02 \x01(\bB\x04\x88\xb5\x18\aR\x05stuck\"b\n" +
@@ -6379,14 +6479,15 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x06worker\x18\x05 \x01(\tR\x06worker\x12\x14\n" +
 	"\x05error\x18\x06 \x01(\tR\x05error\x12\x18\n" +
 	"\acounted\x18\a \x01(\bR\acounted\x12\x1b\n" +
-	"\tbacks_off\x18\b \x01(\bR\bbacksOff\"\xb8\x01\n" +
+	"\tbacks_off\x18\b \x01(\bR\bbacksOff\"\xd8\x01\n" +
 	"\aContent\x12\x12\n" +
 	"\x04body\x18\x01 \x01(\tR\x04body\x128\n" +
 	"\n" +
 	"attributes\x18\x02 \x03(\v2\x18.fastqueue.fsm.AttributeR\n" +
 	"attributes\x12!\n" +
 	"\ftrace_header\x18\x03 \x01(\tR\vtraceHeader\x12<\n" +
-	"\vcompensates\x18\x04 \x01(\v2\x1a.fastqueue.fsm.CompensatedR\vcompensates\"\xad\x01\n" +
+	"\vcompensates\x18\x04 \x01(\v2\x1a.fastqueue.fsm.CompensatedR\vcompensates\x12\x1e\n" +
+	"\aplanned\x18\x05 \x01(\tB\x04\x88\xb5\x18\aR\aplanned\"\xad\x01\n" +
 	"\vCompensated\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x10\n" +
 	"\x03job\x18\x02 \x01(\x04R\x03job\x12\x12\n" +
@@ -6454,78 +6555,79 @@ func file_fsm_fsmpb_message_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_fsmpb_message_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_fsm_fsmpb_message_proto_msgTypes = make([]protoimpl.MessageInfo, 60)
+var file_fsm_fsmpb_message_proto_msgTypes = make([]protoimpl.MessageInfo, 61)
 var file_fsm_fsmpb_message_proto_goTypes = []any{
-	(Verb)(0),                // 0: fastqueue.fsm.Verb
-	(IfExists)(0),            // 1: fastqueue.fsm.IfExists
-	(MessageState)(0),        // 2: fastqueue.fsm.MessageState
-	(KeyUse)(0),              // 3: fastqueue.fsm.KeyUse
-	(*Principal)(nil),        // 4: fastqueue.fsm.Principal
-	(*Subject)(nil),          // 5: fastqueue.fsm.Subject
-	(*Right)(nil),            // 6: fastqueue.fsm.Right
-	(*SendMessage)(nil),      // 7: fastqueue.fsm.SendMessage
-	(*IdempotencyKey)(nil),   // 8: fastqueue.fsm.IdempotencyKey
-	(*NewMessage)(nil),       // 9: fastqueue.fsm.NewMessage
-	(*OmittedContent)(nil),   // 10: fastqueue.fsm.OmittedContent
-	(*QueuedMessage)(nil),    // 11: fastqueue.fsm.QueuedMessage
-	(*ReceiveMessage)(nil),   // 12: fastqueue.fsm.ReceiveMessage
-	(*DeleteMessage)(nil),    // 13: fastqueue.fsm.DeleteMessage
-	(*ChangeVisibility)(nil), // 14: fastqueue.fsm.ChangeVisibility
-	(*VisibilityChange)(nil), // 15: fastqueue.fsm.VisibilityChange
-	(*ReturnMessage)(nil),    // 16: fastqueue.fsm.ReturnMessage
-	(*MessageReturn)(nil),    // 17: fastqueue.fsm.MessageReturn
-	(*Output)(nil),           // 18: fastqueue.fsm.Output
-	(*OutputChunk)(nil),      // 19: fastqueue.fsm.OutputChunk
-	(*OutputPage)(nil),       // 20: fastqueue.fsm.OutputPage
-	(*Claim)(nil),            // 21: fastqueue.fsm.Claim
-	(*Wait)(nil),             // 22: fastqueue.fsm.Wait
-	(*RollbackOptions)(nil),  // 23: fastqueue.fsm.RollbackOptions
-	(*PauseRequest)(nil),     // 24: fastqueue.fsm.PauseRequest
-	(*JobPause)(nil),         // 25: fastqueue.fsm.JobPause
-	(*Cancel)(nil),           // 26: fastqueue.fsm.Cancel
-	(*UnreadSignals)(nil),    // 27: fastqueue.fsm.UnreadSignals
-	(*Restart)(nil),          // 28: fastqueue.fsm.Restart
-	(*SignalMessage)(nil),    // 29: fastqueue.fsm.SignalMessage
-	(*Receipt)(nil),          // 30: fastqueue.fsm.Receipt
-	(*Error)(nil),            // 31: fastqueue.fsm.Error
-	(*SendResult)(nil),       // 32: fastqueue.fsm.SendResult
-	(*SendException)(nil),    // 33: fastqueue.fsm.SendException
-	(*ReceiveResult)(nil),    // 34: fastqueue.fsm.ReceiveResult
-	(*Delivery)(nil),         // 35: fastqueue.fsm.Delivery
-	(*DeleteResult)(nil),     // 36: fastqueue.fsm.DeleteResult
-	(*ReturnResult)(nil),     // 37: fastqueue.fsm.ReturnResult
-	(*ReturnedMessage)(nil),  // 38: fastqueue.fsm.ReturnedMessage
-	(*Scope)(nil),            // 39: fastqueue.fsm.Scope
-	(*StoredResults)(nil),    // 40: fastqueue.fsm.StoredResults
-	(*StoredResult)(nil),     // 41: fastqueue.fsm.StoredResult
-	(*QueueSettings)(nil),    // 42: fastqueue.fsm.QueueSettings
-	(*Tag)(nil),              // 43: fastqueue.fsm.Tag
-	(*Queue)(nil),            // 44: fastqueue.fsm.Queue
-	(*FullTargetWatch)(nil),  // 45: fastqueue.fsm.FullTargetWatch
-	(*Limiter)(nil),          // 46: fastqueue.fsm.Limiter
-	(*Ticket)(nil),           // 47: fastqueue.fsm.Ticket
-	(*Notices)(nil),          // 48: fastqueue.fsm.Notices
-	(*QueueTopics)(nil),      // 49: fastqueue.fsm.QueueTopics
-	(*KeyIndex)(nil),         // 50: fastqueue.fsm.KeyIndex
-	(*GroupRates)(nil),       // 51: fastqueue.fsm.GroupRates
-	(*GroupRate)(nil),        // 52: fastqueue.fsm.GroupRate
-	(*FinishedJobs)(nil),     // 53: fastqueue.fsm.FinishedJobs
-	(*Burst)(nil),            // 54: fastqueue.fsm.Burst
-	(*Group)(nil),            // 55: fastqueue.fsm.Group
-	(*Message)(nil),          // 56: fastqueue.fsm.Message
-	(*QueueGroup)(nil),       // 57: fastqueue.fsm.QueueGroup
-	(*Failures)(nil),         // 58: fastqueue.fsm.Failures
-	(*Failure)(nil),          // 59: fastqueue.fsm.Failure
-	(*Content)(nil),          // 60: fastqueue.fsm.Content
-	(*Compensated)(nil),      // 61: fastqueue.fsm.Compensated
-	(*SavedValue)(nil),       // 62: fastqueue.fsm.SavedValue
-	(*Attribute)(nil),        // 63: fastqueue.fsm.Attribute
-	(*Step)(nil),             // 64: fastqueue.fsm.Step
-	(*Try)(nil),              // 65: fastqueue.fsm.Try
-	(StepKind)(0),            // 66: fastqueue.fsm.StepKind
-	(*Warning)(nil),          // 67: fastqueue.fsm.Warning
-	(*QueueSteps)(nil),       // 68: fastqueue.fsm.QueueSteps
-	(*Parent)(nil),           // 69: fastqueue.fsm.Parent
+	(Verb)(0),                 // 0: fastqueue.fsm.Verb
+	(IfExists)(0),             // 1: fastqueue.fsm.IfExists
+	(MessageState)(0),         // 2: fastqueue.fsm.MessageState
+	(KeyUse)(0),               // 3: fastqueue.fsm.KeyUse
+	(*Principal)(nil),         // 4: fastqueue.fsm.Principal
+	(*Subject)(nil),           // 5: fastqueue.fsm.Subject
+	(*Right)(nil),             // 6: fastqueue.fsm.Right
+	(*SendMessage)(nil),       // 7: fastqueue.fsm.SendMessage
+	(*IdempotencyKey)(nil),    // 8: fastqueue.fsm.IdempotencyKey
+	(*NewMessage)(nil),        // 9: fastqueue.fsm.NewMessage
+	(*OmittedContent)(nil),    // 10: fastqueue.fsm.OmittedContent
+	(*QueuedMessage)(nil),     // 11: fastqueue.fsm.QueuedMessage
+	(*ReceiveMessage)(nil),    // 12: fastqueue.fsm.ReceiveMessage
+	(*DeleteMessage)(nil),     // 13: fastqueue.fsm.DeleteMessage
+	(*ChangeVisibility)(nil),  // 14: fastqueue.fsm.ChangeVisibility
+	(*VisibilityChange)(nil),  // 15: fastqueue.fsm.VisibilityChange
+	(*ReturnMessage)(nil),     // 16: fastqueue.fsm.ReturnMessage
+	(*MessageReturn)(nil),     // 17: fastqueue.fsm.MessageReturn
+	(*Output)(nil),            // 18: fastqueue.fsm.Output
+	(*OutputChunk)(nil),       // 19: fastqueue.fsm.OutputChunk
+	(*OutputPage)(nil),        // 20: fastqueue.fsm.OutputPage
+	(*Claim)(nil),             // 21: fastqueue.fsm.Claim
+	(*Wait)(nil),              // 22: fastqueue.fsm.Wait
+	(*RollbackOptions)(nil),   // 23: fastqueue.fsm.RollbackOptions
+	(*PauseRequest)(nil),      // 24: fastqueue.fsm.PauseRequest
+	(*JobPause)(nil),          // 25: fastqueue.fsm.JobPause
+	(*Cancel)(nil),            // 26: fastqueue.fsm.Cancel
+	(*UnreadSignals)(nil),     // 27: fastqueue.fsm.UnreadSignals
+	(*Restart)(nil),           // 28: fastqueue.fsm.Restart
+	(*SignalMessage)(nil),     // 29: fastqueue.fsm.SignalMessage
+	(*Receipt)(nil),           // 30: fastqueue.fsm.Receipt
+	(*Error)(nil),             // 31: fastqueue.fsm.Error
+	(*SendResult)(nil),        // 32: fastqueue.fsm.SendResult
+	(*SendException)(nil),     // 33: fastqueue.fsm.SendException
+	(*ReceiveResult)(nil),     // 34: fastqueue.fsm.ReceiveResult
+	(*Delivery)(nil),          // 35: fastqueue.fsm.Delivery
+	(*DeleteResult)(nil),      // 36: fastqueue.fsm.DeleteResult
+	(*ReturnResult)(nil),      // 37: fastqueue.fsm.ReturnResult
+	(*ReturnedMessage)(nil),   // 38: fastqueue.fsm.ReturnedMessage
+	(*Scope)(nil),             // 39: fastqueue.fsm.Scope
+	(*StoredResults)(nil),     // 40: fastqueue.fsm.StoredResults
+	(*StoredResult)(nil),      // 41: fastqueue.fsm.StoredResult
+	(*QueueSettings)(nil),     // 42: fastqueue.fsm.QueueSettings
+	(*Tag)(nil),               // 43: fastqueue.fsm.Tag
+	(*Queue)(nil),             // 44: fastqueue.fsm.Queue
+	(*CustomerSchedules)(nil), // 45: fastqueue.fsm.CustomerSchedules
+	(*FullTargetWatch)(nil),   // 46: fastqueue.fsm.FullTargetWatch
+	(*Limiter)(nil),           // 47: fastqueue.fsm.Limiter
+	(*Ticket)(nil),            // 48: fastqueue.fsm.Ticket
+	(*Notices)(nil),           // 49: fastqueue.fsm.Notices
+	(*QueueTopics)(nil),       // 50: fastqueue.fsm.QueueTopics
+	(*KeyIndex)(nil),          // 51: fastqueue.fsm.KeyIndex
+	(*GroupRates)(nil),        // 52: fastqueue.fsm.GroupRates
+	(*GroupRate)(nil),         // 53: fastqueue.fsm.GroupRate
+	(*FinishedJobs)(nil),      // 54: fastqueue.fsm.FinishedJobs
+	(*Burst)(nil),             // 55: fastqueue.fsm.Burst
+	(*Group)(nil),             // 56: fastqueue.fsm.Group
+	(*Message)(nil),           // 57: fastqueue.fsm.Message
+	(*QueueGroup)(nil),        // 58: fastqueue.fsm.QueueGroup
+	(*Failures)(nil),          // 59: fastqueue.fsm.Failures
+	(*Failure)(nil),           // 60: fastqueue.fsm.Failure
+	(*Content)(nil),           // 61: fastqueue.fsm.Content
+	(*Compensated)(nil),       // 62: fastqueue.fsm.Compensated
+	(*SavedValue)(nil),        // 63: fastqueue.fsm.SavedValue
+	(*Attribute)(nil),         // 64: fastqueue.fsm.Attribute
+	(*Step)(nil),              // 65: fastqueue.fsm.Step
+	(*Try)(nil),               // 66: fastqueue.fsm.Try
+	(StepKind)(0),             // 67: fastqueue.fsm.StepKind
+	(*Warning)(nil),           // 68: fastqueue.fsm.Warning
+	(*QueueSteps)(nil),        // 69: fastqueue.fsm.QueueSteps
+	(*Parent)(nil),            // 70: fastqueue.fsm.Parent
 }
 var file_fsm_fsmpb_message_proto_depIdxs = []int32{
 	5,  // 0: fastqueue.fsm.Principal.subject:type_name -> fastqueue.fsm.Subject
@@ -6543,8 +6645,8 @@ var file_fsm_fsmpb_message_proto_depIdxs = []int32{
 	18, // 12: fastqueue.fsm.DeleteMessage.output:type_name -> fastqueue.fsm.Output
 	15, // 13: fastqueue.fsm.ChangeVisibility.changes:type_name -> fastqueue.fsm.VisibilityChange
 	30, // 14: fastqueue.fsm.VisibilityChange.receipt:type_name -> fastqueue.fsm.Receipt
-	64, // 15: fastqueue.fsm.VisibilityChange.step:type_name -> fastqueue.fsm.Step
-	65, // 16: fastqueue.fsm.VisibilityChange.try:type_name -> fastqueue.fsm.Try
+	65, // 15: fastqueue.fsm.VisibilityChange.step:type_name -> fastqueue.fsm.Step
+	66, // 16: fastqueue.fsm.VisibilityChange.try:type_name -> fastqueue.fsm.Try
 	11, // 17: fastqueue.fsm.VisibilityChange.send:type_name -> fastqueue.fsm.QueuedMessage
 	23, // 18: fastqueue.fsm.VisibilityChange.rollback:type_name -> fastqueue.fsm.RollbackOptions
 	24, // 19: fastqueue.fsm.VisibilityChange.pause:type_name -> fastqueue.fsm.PauseRequest
@@ -6560,7 +6662,7 @@ var file_fsm_fsmpb_message_proto_depIdxs = []int32{
 	18, // 29: fastqueue.fsm.MessageReturn.output:type_name -> fastqueue.fsm.Output
 	19, // 30: fastqueue.fsm.OutputPage.chunks:type_name -> fastqueue.fsm.OutputChunk
 	1,  // 31: fastqueue.fsm.Claim.if_exists:type_name -> fastqueue.fsm.IfExists
-	66, // 32: fastqueue.fsm.Wait.kind:type_name -> fastqueue.fsm.StepKind
+	67, // 32: fastqueue.fsm.Wait.kind:type_name -> fastqueue.fsm.StepKind
 	9,  // 33: fastqueue.fsm.Wait.children:type_name -> fastqueue.fsm.NewMessage
 	23, // 34: fastqueue.fsm.Wait.rollback:type_name -> fastqueue.fsm.RollbackOptions
 	11, // 35: fastqueue.fsm.RollbackOptions.on_rollback:type_name -> fastqueue.fsm.QueuedMessage
@@ -6573,52 +6675,53 @@ var file_fsm_fsmpb_message_proto_depIdxs = []int32{
 	31, // 42: fastqueue.fsm.SendException.error:type_name -> fastqueue.fsm.Error
 	35, // 43: fastqueue.fsm.ReceiveResult.deliveries:type_name -> fastqueue.fsm.Delivery
 	31, // 44: fastqueue.fsm.ReceiveResult.delete_errors:type_name -> fastqueue.fsm.Error
-	56, // 45: fastqueue.fsm.Delivery.message:type_name -> fastqueue.fsm.Message
-	59, // 46: fastqueue.fsm.Delivery.failures:type_name -> fastqueue.fsm.Failure
-	64, // 47: fastqueue.fsm.Delivery.steps:type_name -> fastqueue.fsm.Step
-	65, // 48: fastqueue.fsm.Delivery.tries:type_name -> fastqueue.fsm.Try
+	57, // 45: fastqueue.fsm.Delivery.message:type_name -> fastqueue.fsm.Message
+	60, // 46: fastqueue.fsm.Delivery.failures:type_name -> fastqueue.fsm.Failure
+	65, // 47: fastqueue.fsm.Delivery.steps:type_name -> fastqueue.fsm.Step
+	66, // 48: fastqueue.fsm.Delivery.tries:type_name -> fastqueue.fsm.Try
 	31, // 49: fastqueue.fsm.DeleteResult.errors:type_name -> fastqueue.fsm.Error
 	32, // 50: fastqueue.fsm.DeleteResult.sent:type_name -> fastqueue.fsm.SendResult
-	67, // 51: fastqueue.fsm.DeleteResult.warnings:type_name -> fastqueue.fsm.Warning
+	68, // 51: fastqueue.fsm.DeleteResult.warnings:type_name -> fastqueue.fsm.Warning
 	38, // 52: fastqueue.fsm.ReturnResult.messages:type_name -> fastqueue.fsm.ReturnedMessage
 	31, // 53: fastqueue.fsm.ReturnedMessage.error:type_name -> fastqueue.fsm.Error
 	2,  // 54: fastqueue.fsm.ReturnedMessage.state:type_name -> fastqueue.fsm.MessageState
-	67, // 55: fastqueue.fsm.ReturnedMessage.warnings:type_name -> fastqueue.fsm.Warning
+	68, // 55: fastqueue.fsm.ReturnedMessage.warnings:type_name -> fastqueue.fsm.Warning
 	41, // 56: fastqueue.fsm.StoredResults.results:type_name -> fastqueue.fsm.StoredResult
 	43, // 57: fastqueue.fsm.QueueSettings.tags:type_name -> fastqueue.fsm.Tag
 	43, // 58: fastqueue.fsm.QueueSettings.sqs_attributes:type_name -> fastqueue.fsm.Tag
 	42, // 59: fastqueue.fsm.Queue.settings:type_name -> fastqueue.fsm.QueueSettings
-	55, // 60: fastqueue.fsm.Queue.plain:type_name -> fastqueue.fsm.Group
-	54, // 61: fastqueue.fsm.Queue.recent:type_name -> fastqueue.fsm.Burst
-	53, // 62: fastqueue.fsm.Queue.finished:type_name -> fastqueue.fsm.FinishedJobs
-	54, // 63: fastqueue.fsm.Queue.in_period:type_name -> fastqueue.fsm.Burst
-	51, // 64: fastqueue.fsm.Queue.group_rates:type_name -> fastqueue.fsm.GroupRates
-	50, // 65: fastqueue.fsm.Queue.key_index:type_name -> fastqueue.fsm.KeyIndex
-	68, // 66: fastqueue.fsm.Queue.steps:type_name -> fastqueue.fsm.QueueSteps
-	49, // 67: fastqueue.fsm.Queue.topics:type_name -> fastqueue.fsm.QueueTopics
-	48, // 68: fastqueue.fsm.Queue.notices:type_name -> fastqueue.fsm.Notices
+	56, // 60: fastqueue.fsm.Queue.plain:type_name -> fastqueue.fsm.Group
+	55, // 61: fastqueue.fsm.Queue.recent:type_name -> fastqueue.fsm.Burst
+	54, // 62: fastqueue.fsm.Queue.finished:type_name -> fastqueue.fsm.FinishedJobs
+	55, // 63: fastqueue.fsm.Queue.in_period:type_name -> fastqueue.fsm.Burst
+	52, // 64: fastqueue.fsm.Queue.group_rates:type_name -> fastqueue.fsm.GroupRates
+	51, // 65: fastqueue.fsm.Queue.key_index:type_name -> fastqueue.fsm.KeyIndex
+	69, // 66: fastqueue.fsm.Queue.steps:type_name -> fastqueue.fsm.QueueSteps
+	50, // 67: fastqueue.fsm.Queue.topics:type_name -> fastqueue.fsm.QueueTopics
+	49, // 68: fastqueue.fsm.Queue.notices:type_name -> fastqueue.fsm.Notices
 	25, // 69: fastqueue.fsm.Queue.pause:type_name -> fastqueue.fsm.JobPause
-	46, // 70: fastqueue.fsm.Queue.limiter:type_name -> fastqueue.fsm.Limiter
-	45, // 71: fastqueue.fsm.Queue.full_target_watch:type_name -> fastqueue.fsm.FullTargetWatch
+	47, // 70: fastqueue.fsm.Queue.limiter:type_name -> fastqueue.fsm.Limiter
+	46, // 71: fastqueue.fsm.Queue.full_target_watch:type_name -> fastqueue.fsm.FullTargetWatch
 	25, // 72: fastqueue.fsm.Queue.plain_pause:type_name -> fastqueue.fsm.JobPause
-	3,  // 73: fastqueue.fsm.Queue.key_use:type_name -> fastqueue.fsm.KeyUse
-	47, // 74: fastqueue.fsm.Limiter.line:type_name -> fastqueue.fsm.Ticket
-	54, // 75: fastqueue.fsm.GroupRate.recent:type_name -> fastqueue.fsm.Burst
-	25, // 76: fastqueue.fsm.GroupRate.pause:type_name -> fastqueue.fsm.JobPause
-	47, // 77: fastqueue.fsm.GroupRate.line:type_name -> fastqueue.fsm.Ticket
-	30, // 78: fastqueue.fsm.GroupRate.holders:type_name -> fastqueue.fsm.Receipt
-	69, // 79: fastqueue.fsm.Message.parent:type_name -> fastqueue.fsm.Parent
-	1,  // 80: fastqueue.fsm.Message.if_exists:type_name -> fastqueue.fsm.IfExists
-	57, // 81: fastqueue.fsm.Message.holds:type_name -> fastqueue.fsm.QueueGroup
-	59, // 82: fastqueue.fsm.Failures.failures:type_name -> fastqueue.fsm.Failure
-	63, // 83: fastqueue.fsm.Content.attributes:type_name -> fastqueue.fsm.Attribute
-	61, // 84: fastqueue.fsm.Content.compensates:type_name -> fastqueue.fsm.Compensated
-	62, // 85: fastqueue.fsm.Compensated.values:type_name -> fastqueue.fsm.SavedValue
-	86, // [86:86] is the sub-list for method output_type
-	86, // [86:86] is the sub-list for method input_type
-	86, // [86:86] is the sub-list for extension type_name
-	86, // [86:86] is the sub-list for extension extendee
-	0,  // [0:86] is the sub-list for field type_name
+	45, // 73: fastqueue.fsm.Queue.schedules:type_name -> fastqueue.fsm.CustomerSchedules
+	3,  // 74: fastqueue.fsm.Queue.key_use:type_name -> fastqueue.fsm.KeyUse
+	48, // 75: fastqueue.fsm.Limiter.line:type_name -> fastqueue.fsm.Ticket
+	55, // 76: fastqueue.fsm.GroupRate.recent:type_name -> fastqueue.fsm.Burst
+	25, // 77: fastqueue.fsm.GroupRate.pause:type_name -> fastqueue.fsm.JobPause
+	48, // 78: fastqueue.fsm.GroupRate.line:type_name -> fastqueue.fsm.Ticket
+	30, // 79: fastqueue.fsm.GroupRate.holders:type_name -> fastqueue.fsm.Receipt
+	70, // 80: fastqueue.fsm.Message.parent:type_name -> fastqueue.fsm.Parent
+	1,  // 81: fastqueue.fsm.Message.if_exists:type_name -> fastqueue.fsm.IfExists
+	58, // 82: fastqueue.fsm.Message.holds:type_name -> fastqueue.fsm.QueueGroup
+	60, // 83: fastqueue.fsm.Failures.failures:type_name -> fastqueue.fsm.Failure
+	64, // 84: fastqueue.fsm.Content.attributes:type_name -> fastqueue.fsm.Attribute
+	62, // 85: fastqueue.fsm.Content.compensates:type_name -> fastqueue.fsm.Compensated
+	63, // 86: fastqueue.fsm.Compensated.values:type_name -> fastqueue.fsm.SavedValue
+	87, // [87:87] is the sub-list for method output_type
+	87, // [87:87] is the sub-list for method input_type
+	87, // [87:87] is the sub-list for extension type_name
+	87, // [87:87] is the sub-list for extension extendee
+	0,  // [0:87] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_message_proto_init() }
@@ -6634,9 +6737,9 @@ func file_fsm_fsmpb_message_proto_init() {
 	file_fsm_fsmpb_message_proto_msgTypes[13].OneofWrappers = []any{}
 	file_fsm_fsmpb_message_proto_msgTypes[18].OneofWrappers = []any{}
 	file_fsm_fsmpb_message_proto_msgTypes[30].OneofWrappers = []any{}
-	file_fsm_fsmpb_message_proto_msgTypes[52].OneofWrappers = []any{}
-	file_fsm_fsmpb_message_proto_msgTypes[58].OneofWrappers = []any{}
-	file_fsm_fsmpb_message_proto_msgTypes[59].OneofWrappers = []any{
+	file_fsm_fsmpb_message_proto_msgTypes[53].OneofWrappers = []any{}
+	file_fsm_fsmpb_message_proto_msgTypes[59].OneofWrappers = []any{}
+	file_fsm_fsmpb_message_proto_msgTypes[60].OneofWrappers = []any{
 		(*Attribute_StringValue)(nil),
 		(*Attribute_BinaryValue)(nil),
 	}
@@ -6646,7 +6749,7 @@ func file_fsm_fsmpb_message_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_fsmpb_message_proto_rawDesc), len(file_fsm_fsmpb_message_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   60,
+			NumMessages:   61,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

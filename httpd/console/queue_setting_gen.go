@@ -60,6 +60,10 @@ var settingRows = []setting{
 		Help: "Body and attributes together.",
 	},
 	{
+		Name: "max_schedules", Label: "Customer schedules", Unit: "schedules",
+		Help: "Lowering the limit deletes none.",
+	},
+	{
 		Section: "Time", Name: "delay", Label: "Delay", Unit: "seconds",
 		Help: "For messages without their own delay.",
 	},

@@ -6,7 +6,7 @@ sections:
     names: [visibility_timeout, max_attempts, retry_delay, max_retry_delay, interruptible]
   - title: Limits
     names: [max_per_second, max_per_period, max_per_period_per_group, rate_period, max_leased,
-      max_leased_per_group, limited_by, max_length, max_message_bytes]
+      max_leased_per_group, limited_by, max_length, max_message_bytes, max_schedules]
   - {title: Time, names: [delay, retention, wait_time, deduplication_window]}
   - {title: Finished jobs, names: [keep_finished, max_finished]}
   - {title: Dead letters, names: [dead_letter_queue, fresh_attempts, on_dead]}
@@ -378,3 +378,12 @@ settings:
     flag: let a stop or a replacement interrupt the running job
     label: Interruptible
     hint: A stop or a replacement interrupts the running job.
+
+  - name: max_schedules
+    value: {type: number, max: 1_000_000}
+    doc: The number of customer schedules that the queue can have. Lowering the limit deletes none.
+    zero: that the queue takes none
+    flag: customer schedules that the queue can have, at most MAX; 0 in a new queue
+    label: Customer schedules
+    unit: schedules
+    hint: Lowering the limit deletes none.

@@ -33,4 +33,5 @@ var settingUsages = map[string]string{
 	"limiter":                  "store nothing, and apply the limits to all queues together that join with --limited-by",
 	"limited_by":               "limiter whose limits this queue shares with others; its own limits still apply",
 	"interruptible":            "let a stop or a replacement interrupt the running job",
+	"max_schedules":            "customer schedules that the queue can have, at most MAX; 0 in a new queue",
 }

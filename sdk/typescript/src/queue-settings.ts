@@ -192,6 +192,11 @@ export interface QueueSettings {
    * children only by a stop of their own. Default: false.
    */
   interruptible?: boolean;
+  /**
+   * The number of customer schedules that the queue can have. Lowering the limit deletes none. From
+   * 0 to 1,000,000. The value 0 means that the queue takes none. Default: 0.
+   */
+  maxSchedules?: number;
 }
 
 /** Options that programs may still name. */
@@ -289,6 +294,7 @@ export const settingNames = [
   "limiter",
   "limitedBy",
   "interruptible",
+  "maxSchedules",
 ];
 
 /** @internal The names that `update` accepts. */

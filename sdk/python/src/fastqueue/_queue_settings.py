@@ -142,6 +142,9 @@ class QueueSettings(TypedDict, total=False):
     and the end of the parent then do the same, and a replacement begins only after the old handler
     has exited. Jobs that have registered a compensation or a commit are not interrupted, and their
     children only by a stop of their own. Default: False."""
+    max_schedules: int
+    """The number of customer schedules that the queue can have. Lowering the limit deletes none.
+    From 0 to 1,000,000. The value 0 means that the queue takes none. Default: 0."""
 
 
 class QueueUpdate(QueueSettings, total=False):

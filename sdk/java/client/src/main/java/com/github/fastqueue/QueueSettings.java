@@ -350,6 +350,14 @@ public final class QueueSettings {
     return put("interruptible", isOn);
   }
 
+  /**
+   * The number of customer schedules that the queue can have. Lowering the limit deletes none. From
+   * 0 to 1,000,000. The value 0 means that the queue takes none. Default: 0.
+   */
+  public QueueSettings maxSchedules(int limit) {
+    return put("max_schedules", limit);
+  }
+
   /** Accepts only 2, and has no effect. */
   public QueueSettings edition(int edition) {
     RetiredOptions.checkEdition(edition);
