@@ -23,6 +23,7 @@ const (
 	CodeConfirmationNeeded = "confirmation_needed"    // see QueueUpdate.DeleteUpTo and PurgeQueue
 	CodeCompensationsHeld  = "compensations_held"     // Stop the job, or cancel it with Force
 	CodeStopTooLate        = "stop_too_late"          // BeforeCommit only: the commit has begun or succeeded
+	CodeErasureIncomplete  = "erasure_incomplete"     // Erase only: see Erased.Kept
 	CodeTaskRunning        = "task_running"           // the queue has another task that has not ended
 	CodeTaskNotFound       = "task_not_found"
 	CodeTaskEnded          = "task_ended"

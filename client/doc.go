@@ -38,6 +38,11 @@
 // Message.Key names a job, and Message.IfExists makes it unique or debounces it. WorkQueues runs the jobs of several
 // queues in shared slots.
 //
+// # Many customers
+//
+// Jobs and Count search all queues, and QueueSettings.Labels makes that fast. ScheduleFor gives each
+// customer a schedule, and Erase deletes a customer's jobs and schedules.
+//
 // # Retries and errors
 //
 // A Client retries a request only if this cannot repeat its effect: the request had no effect, or

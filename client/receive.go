@@ -21,6 +21,10 @@ type Delivery struct {
 	// Topic is the topic from which the message is a copy. It is empty if the message was sent to its queue.
 	Topic string `json:"Topic,omitempty"`
 
+	// Planned is the time for which a schedule has sent the job, in the schedule's offset from UTC, so
+	// its date is the customer's. It stays the same in retries, and is zero for other jobs.
+	Planned time.Time `json:"Planned,omitzero"`
+
 	// Compensates says what the job undoes. It is nil unless the job comes from OnRollback.
 	Compensates *Compensated `json:"Compensates,omitempty"`
 

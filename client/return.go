@@ -25,6 +25,11 @@ const (
 	Cancelled State = "cancelled" // it was deleted by its ID or key, or by a task
 	Expired   State = "expired"   // it has reached the retention of its queue
 	Finished  State = "finished"  // only in a Filter: any of these three
+
+	// AnyState is only for a Filter. In Jobs and Count, it includes finished jobs.
+	AnyState State = "any"
+	// Open is only for the Filter of Jobs and Count, and selects the jobs that are not finished.
+	Open State = "open"
 )
 
 // Ref names a message of a queue.

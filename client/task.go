@@ -105,7 +105,7 @@ func (c *Client) DeleteAll(ctx context.Context, queue string, f Filter, o TaskOp
 }
 
 func (c *Client) startTask(ctx context.Context, queue, action string, in taskRequest) (Task, error) {
-	in.Filter.State = cmp.Or(in.Filter.State, anyState)
+	in.Filter.State = cmp.Or(in.Filter.State, AnyState)
 	var out struct {
 		ID string `json:"TaskId"`
 	}

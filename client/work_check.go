@@ -188,7 +188,7 @@ func (c *replayCheck) compareWait(m Peeked, o dryrun.Outcome) error {
 func deliveryOf(m Peeked) Delivery {
 	d := Delivery{
 		MessageID: m.MessageID, Body: m.Body, Attributes: m.Attributes, Topic: m.Topic, Compensates: m.Compensates,
-		Failures: m.Failures, Steps: slices.Clone(m.Steps), MaxAttempts: new(0),
+		Failures: m.Failures, Steps: slices.Clone(m.Steps), MaxAttempts: new(0), Planned: m.Planned,
 		SystemAttributes: map[string]string{
 			"ApproximateReceiveCount": "1", "SentTimestamp": strconv.FormatInt(m.Sent.UnixMilli(), 10),
 			"MessageGroupId": m.Group, keyField: m.Key, "Priority": strconv.Itoa(m.Priority),

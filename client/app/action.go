@@ -27,6 +27,8 @@ func cancelAction() apphook.Action { return apphook.Action{Kind: "cancel"} }
 // checkAction rejects what a node would, for an action that reaches no node now.
 func checkAction(a apphook.Action) error {
 	switch {
+	case (a.Kind == "schedule" || a.Kind == "unschedule") && !isName(a.ID):
+		return fmt.Errorf("the ID of the schedule is %.200q: use 1 to %d bytes of UTF-8", a.ID, maxNameBytes)
 	case a.ID == "" && !isName(a.Key):
 		return fmt.Errorf("the key is %.200q: use 1 to %d bytes of UTF-8", a.Key, maxNameBytes)
 	case a.Kind == "signal" && !isName(a.Name):

@@ -39,6 +39,14 @@ type Options[In any] struct {
 	// Tags are added to the tags of the queue. Those of a job type are added to those of Defaults.
 	Tags map[string]string `for:"job default topic"`
 
+	// Labels names up to four attributes to index for client.Client.Jobs, where "group" means the
+	// group. Children and follow-up jobs inherit them. A job type's list replaces that of Defaults.
+	Labels []string `queue:"labels"`
+
+	// MaxSchedules is the largest number of schedules from Job.ScheduleFor, up to a million.
+	// The default and Off allow none.
+	MaxSchedules int `queue:"max_schedules"`
+
 	// DeadLetterQueue is the full name of the queue to which dead jobs move, such as Refund.Queue().
 	// It excludes OnDead. Give that queue FreshAttempts, or the earlier attempts count there.
 	DeadLetterQueue string `queue:"dead_letter_queue" for:"job"`

@@ -25,7 +25,7 @@ func init() {
 }
 
 func noClientInRecording() (*client.Client, error) {
-	return nil, errors.New("clienttest.Record only records sends, signals, stops and cancels: " +
+	return nil, errors.New("clienttest.Record only records writes, such as sends and signals: " +
 		"for a node, call clienttest.Start(t).Bind")
 }
 
@@ -49,15 +49,19 @@ func (q *queue) recordSends(
 	return results, nil
 }
 
+func record(r apphook.Recorder, a apphook.Action) error {
+	err := checkAction(a)
+	if err == nil {
+		r.AddAction(a)
+	}
+	return err
+}
+
 // act records an action in a test, and otherwise makes its request.
 func (r Ref[Out]) act(a apphook.Action, request func(*client.Client) error) error {
 	if recorder := r.queue.app.recorder(); recorder != nil {
 		a.Queue, a.Key, a.ID = r.queue.name, r.key, r.ID
-		if err := checkAction(a); err != nil {
-			return err
-		}
-		recorder.AddAction(a)
-		return nil
+		return record(recorder, a)
 	}
 	c, err := r.queue.app.Client()
 	if err != nil {

@@ -124,7 +124,6 @@ func (s sender[In]) FollowUp(ctx context.Context, d client.Delivery, in In, o ..
 	return err
 }
 
-// send creates missing queues before the first send, and after queue_not_found.
 func (s sender[In]) send(ctx context.Context, items []In, o []SendOptions) ([]client.EntryResult, error) {
 	link := s.app.link.Load()
 	c, noClient := link.client()
@@ -139,20 +138,29 @@ func (s sender[In]) send(ctx context.Context, items []In, o []SendOptions) ([]cl
 	if apphook.IsReplay(ctx) {
 		return make([]client.EntryResult, len(items)), nil
 	}
+	var sent []client.EntryResult
+	err = s.whenPrepared(ctx, link, func() (err error) {
+		sent, err = s.post(ctx, c, messages)
+		return err
+	})
+	return sent, err
+}
+
+// whenPrepared creates missing queues before the first write, and after queue_not_found.
+func (q *queue) whenPrepared(ctx context.Context, l *link, write func() error) error {
 	for isRepeat := false; ; isRepeat = true {
-		if err := s.prepare(ctx, link); err != nil {
-			return nil, advise(err)
+		if err := q.prepare(ctx, l); err != nil {
+			return advise(err)
 		}
-		sent, err := s.post(ctx, c, messages)
-		switch {
+		switch err := write(); {
 		case !hasCode(err, client.CodeQueueNotFound) || client.OutcomeOf(err) == client.Unknown:
-			return sent, advise(err)
-		case s.isRemote:
-			return sent, fmt.Errorf("%s: another program creates it, so start its worker or run its sync: %w", s.name, err)
+			return advise(err)
+		case q.isRemote:
+			return fmt.Errorf("%s: another program creates it, so start its worker or run its sync: %w", q.name, err)
 		case isRepeat:
-			return sent, err
+			return err
 		}
-		link.ready.Delete(s.queue)
+		l.ready.Delete(q)
 	}
 }
 

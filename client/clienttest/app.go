@@ -21,6 +21,9 @@ func RunJob[In, Out any](
 	return runJob(ctx, job, messageID(1), in, options...)
 }
 
+// WithPlanned sets Delivery.Planned, as if a schedule had sent the job.
+func WithPlanned(t time.Time) RunOption { return func(w *world) { w.job.Planned = t } }
+
 // RunBatch calls the function of HandleBatch once, and returns the result and attempt of each job.
 func RunBatch[In, Out any](ctx context.Context, job *app.Job[In, Out], items []In) ([]Out, []Attempt) {
 	results, attempts := make([]Out, len(items)), make([]Attempt, len(items))

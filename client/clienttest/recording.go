@@ -10,13 +10,14 @@ import (
 	"github.com/fastqueue/fastqueue/client/internal/apphook"
 )
 
-// Action is a recorded signal, stop or cancel.
+// Action is a recorded signal, stop, cancel, ScheduleFor or UnscheduleFor.
 type Action struct {
-	Queue, Key, ID string // ID is set if the Ref does not come from ByKey
-	Kind           string // "signal", "stop" or "cancel"
-	Name, Value    string // Only a signal has these. Value is JSON.
+	Queue, Key, ID string // ID is that of the schedule, or of a Ref that does not come from ByKey
+	Kind           string // "signal", "stop", "cancel", "schedule" or "unschedule"
+	Name, Value    string // Name is a signal's. Value is the JSON of a signal, or of a schedule's payload.
 	Reason         string // Only a stop has a reason.
 	BeforeCommit   bool   // Only a stop has this option.
+	Cron, TimeZone string // Only a schedule has these.
 }
 
 // Recording has what an App has done since Record. It is safe for concurrent use.
@@ -27,7 +28,7 @@ type Recording struct {
 	actions []Action
 }
 
-// Record checks and records the sends, signals, stops and cancels of an App until the test ends.
+// Record checks and records the sends and each Action of an App until the test ends.
 // It needs no node and no outbox table. Go cannot see whether a transaction commits, so a call
 // through the outbox is recorded immediately. Tests that share an App cannot be parallel.
 func Record(t testing.TB, a *app.App) *Recording {
@@ -43,7 +44,7 @@ func (r *Recording) Sends() []client.FollowUp {
 	return slices.Clone(r.sends)
 }
 
-// Actions returns the signals, stops and cancels in their order.
+// Actions returns the other writes in their order. A recorded UnscheduleFor reports false.
 func (r *Recording) Actions() []Action {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -1,12 +1,13 @@
 package apphook
 
-// Action is a signal, stop or cancel. clienttest.Action has the same fields, and explains them.
+// Action is a write other than a send. clienttest.Action has the same fields, and explains them.
 type Action struct {
 	Queue, Key, ID string
 	Kind           string
 	Name, Value    string
 	Reason         string
 	BeforeCommit   bool
+	Cron, TimeZone string
 }
 
 // Recorder takes the writes of an App in place of a node and an outbox.
