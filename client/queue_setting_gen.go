@@ -42,6 +42,7 @@ type QueueDetails struct {
 	LimitedBy            string            `json:"limited_by"`
 	Interruptible        bool              `json:"interruptible"`
 	MaxSchedules         int64             `json:"max_schedules"`
+	Labels               []string          `json:"labels"`
 
 	Published    int64        `json:"published,omitzero"`      // messages that a topic has accepted
 	Unheard      int64        `json:"unheard,omitzero"`        // those of them that found no subscriber
@@ -230,6 +231,12 @@ type QueueSettings struct {
 	// The number of customer schedules that the queue can have. Lowering the limit deletes none.
 	// From 0 to 1,000,000. The value 0 means that the queue takes none. Default: 0.
 	MaxSchedules int64 `json:"max_schedules,omitzero"`
+	// Up to four names of attributes that the queue indexes, so that a search for their values
+	// reads no other jobs. group means the group. Children, follow-up jobs and compensations
+	// inherit the labels that both queues name, if the value has at most 256 bytes. An update
+	// replaces the whole list, and the queue then indexes its jobs again in the background. In an
+	// update, an empty list that is not nil removes all labels. Default: none.
+	Labels []string `json:"labels,omitempty"`
 }
 
 // QueueUpdate changes the settings of a queue. nil means no change.
@@ -361,4 +368,10 @@ type QueueUpdate struct {
 	// The number of customer schedules that the queue can have. Lowering the limit deletes none.
 	// From 0 to 1,000,000. The value 0 means that the queue takes none.
 	MaxSchedules *int64 `json:"max_schedules,omitzero"`
+	// Up to four names of attributes that the queue indexes, so that a search for their values
+	// reads no other jobs. group means the group. Children, follow-up jobs and compensations
+	// inherit the labels that both queues name, if the value has at most 256 bytes. An update
+	// replaces the whole list, and the queue then indexes its jobs again in the background. In an
+	// update, an empty list that is not nil removes all labels.
+	Labels []string `json:"labels,omitzero"`
 }

@@ -34,6 +34,10 @@ const (
 	// MaxSQSAttributeBytes is the size of all names and values in sqs_attributes. A queue record is in memory and is written often.
 	MaxSQSAttributeBytes = 10 << 10
 
+	MaxLabels         = 4 // of a queue
+	MaxLabelNameBytes = 60
+	MaxInheritedBytes = 256 // of the value of a label that other jobs inherit
+
 	MaxVisibilityTimeout = 43_200 * time.Second
 	MaxWait              = 20 * time.Second
 	MaxSubscriptionWait  = 2 * time.Minute // of the long poll that a node keeps for a worker

@@ -690,6 +690,7 @@ paths:
                 limited_by: ""
                 interruptible: false
                 max_schedules: 0
+                labels: []
                 # openapi_example: end
                 ready: 1
                 leased: 1
@@ -2922,6 +2923,7 @@ components:
           limited_by: {$ref: '#/components/schemas/LimitedBy'}
           interruptible: {$ref: '#/components/schemas/Interruptible'}
           max_schedules: {$ref: '#/components/schemas/MaxSchedules'}
+          labels: {$ref: '#/components/schemas/Labels'}
         fifo:
           type: boolean
           description: >-
@@ -3215,6 +3217,16 @@ components:
       description: >-
         The number of customer schedules that the queue can have. Lowering the limit deletes none.
         From 0 to 1,000,000. The value 0 means that the queue takes none. The default is 0.
+    Labels:
+      type: array
+      maxItems: 1000
+      items: {type: string}
+      description: >-
+        Up to four names of attributes that the queue indexes, so that a search for their values
+        reads no other jobs. `group` means the group. Children, follow-up jobs and compensations
+        inherit the labels that both queues name, if the value has at most 256 bytes. An update
+        replaces the whole list, and the queue then indexes its jobs again in the background. The
+        default is none.
         # openapi_requests: end
     History:
       type: object
@@ -3372,7 +3384,7 @@ components:
          max_leased_per_group, max_per_second, max_per_period, max_per_period_per_group,
          rate_period, fifo, deduplication_window, deduplicate_content, deduplicate_per_group,
          keep_finished, max_finished, fresh_attempts, topic, topics, delete_when_idle, tags,
-         sqs_attributes, on_dead, limiter, limited_by, interruptible, max_schedules,
+         sqs_attributes, on_dead, limiter, limited_by, interruptible, max_schedules, labels,
          ready, leased, delayed, dead, finished, waiting, oldest_message_age, created, modified,
          bytes, finished_bytes, stalled, held_back, demand]
       properties:
@@ -3568,6 +3580,14 @@ components:
           description: >-
             The number of customer schedules that the queue can have. Lowering the limit deletes
             none. From 0 to 1,000,000. The value 0 means that the queue takes none.
+        labels:
+          type: array
+          items: {type: string}
+          description: >-
+            Up to four names of attributes that the queue indexes, so that a search for their values
+            reads no other jobs. `group` means the group. Children, follow-up jobs and compensations
+            inherit the labels that both queues name, if the value has at most 256 bytes. An update
+            replaces the whole list, and the queue then indexes its jobs again in the background.
       # openapi_details: end
         ready: {type: integer, description: Messages that consumers can receive now.}
         leased: {type: integer, description: Messages that a consumer has received but not deleted.}

@@ -91,7 +91,7 @@ func TestCheckerFinds(t *testing.T) {
 	good := exchange{method: "GET", path: "/v1/queues/q", status: 200, header: http.Header{"Content-Type": {"application/json"}}, response: []byte(
 		`{"name":"q","message_count":0,"max_length":1,"visibility_timeout":30,"max_attempts":0,"retry_delay":1,"max_retry_delay":300,"dead_letter_queue":"",` +
 			`"delay":0,"retention":0,"wait_time":0,"max_message_bytes":1024,"paused":false,"max_leased":1,"max_leased_per_group":0,"max_per_second":0,` +
-			`"max_per_period":0,"max_per_period_per_group":0,"rate_period":60,"fresh_attempts":false,"topic":false,"topics":[],"delete_when_idle":0,"workflow":false,"edition":1,"limiter":false,"interruptible":false,"max_schedules":0,"on_dead":"","limited_by":"",` +
+			`"max_per_period":0,"max_per_period_per_group":0,"rate_period":60,"fresh_attempts":false,"topic":false,"topics":[],"labels":[],"delete_when_idle":0,"workflow":false,"edition":1,"limiter":false,"interruptible":false,"max_schedules":0,"on_dead":"","limited_by":"",` +
 			`"fifo":false,"deduplication_window":0,"deduplicate_content":false,"deduplicate_per_group":false,"keep_finished":0,"max_finished":1,"tags":{},"sqs_attributes":{},"ready":0,"leased":0,"delayed":0,"dead":0,` +
 			`"finished":0,"waiting":0,"oldest_message_age":0,"created":"2027-01-15T08:00:00Z","modified":"2027-01-15T08:00:00Z","bytes":0,"finished_bytes":0,"stalled":false,"held_back":0,"demand":0}`)}
 	if err := c.check(good); err != nil {

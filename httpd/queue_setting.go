@@ -24,12 +24,13 @@ type queueSettings struct {
 	tags            tags
 	sqsAttributes   tags
 	topics          *decode.BoundedList[string]
+	labels          *decode.BoundedList[string]
 }
 
 // object returns the JSON of the settings, whose members point into q.
 func (q *queueSettings) object() object {
 	o := object{{"dead_letter_queue", &q.deadLetterQueue}, {"tags", &q.tags}, {"sqs_attributes", &q.sqsAttributes}, {"topics", &q.topics}}
-	o = append(o, member{"on_dead", &q.onDead}, member{"limited_by", &q.limitedBy})
+	o = append(o, member{"on_dead", &q.onDead}, member{"limited_by", &q.limitedBy}, member{"labels", &q.labels})
 	q.numbers, q.switches = map[string]*decode.Integer{}, map[string]**bool{}
 	for _, s := range fsm.QueueSettings {
 		if s.Switch {
@@ -88,6 +89,9 @@ func (q *queueSettings) put(command proto.Message, isNew bool) error {
 	if err := checkQueueNames("topics", q.topicList().GetNames()); err != nil {
 		return err
 	}
+	if err := checkLabels(q.labelList().GetNames()); err != nil {
+		return err
+	}
 	if err := checkTags(q.tags); err != nil {
 		return err
 	}
@@ -117,6 +121,7 @@ func (q *newQueue) settings() (*fsmpb.QueueSettings, error) {
 		return nil, err
 	}
 	s := &fsmpb.QueueSettings{Tags: q.tags, SqsAttributes: q.sqsAttributes.withValues(), Topics: q.topicList().GetNames()}
+	s.Labels = q.labelList().GetNames()
 	replace(&s.DeadLetterQueue, q.deadLetterQueue)
 	replace(&s.OnDead, q.onDead)
 	replace(&s.LimitedBy, q.limitedBy)
@@ -162,7 +167,7 @@ func (q *queueChange) update() (*fsmpb.UpdateQueue, error) {
 	}
 	u := &fsmpb.UpdateQueue{DeadLetterQueue: q.deadLetterQueue, Tags: q.tags, RemoveTags: q.removeTags, SqsAttributes: q.sqsAttributes}
 	u.Topics, u.RemoveSubscribers, u.OnDead = q.topicList(), q.removeSubscribers, q.onDead
-	u.LimitedBy = q.limitedBy
+	u.LimitedBy, u.Labels = q.limitedBy, q.labelList()
 	if err := checkQueueNames("remove_subscribers", u.RemoveSubscribers); err != nil {
 		return nil, err
 	}
@@ -197,7 +202,7 @@ func viewOfSettings(settings *fsmpb.QueueSettings) (o object) {
 	}
 	o = append(o, member{"on_dead", settings.GetOnDead()}, member{"limited_by", settings.GetLimitedBy()})
 	return append(o, member{"tags", tags(settings.GetTags())}, member{"sqs_attributes", tags(settings.GetSqsAttributes())},
-		member{"topics", append([]string{}, settings.GetTopics()...)})
+		member{"topics", append([]string{}, settings.GetTopics()...)}, member{"labels", append([]string{}, settings.GetLabels()...)})
 }
 
 // sqsAttributeNames are the names that sqs_attributes can have.

@@ -24,7 +24,7 @@ func allSettings(update bool) settingValues {
 	text := strconv.FormatBool(update)
 	all := settingValues{
 		"dead_letter_queue": "dead-" + text, "tags": map[string]string{"team": text}, "sqs_attributes": map[string]string{"Policy": text},
-		"topics": []string{"topic-" + text},
+		"topics": []string{"topic-" + text}, "labels": []string{"group", "order-" + text},
 	}
 	for i, s := range fsm.QueueSettings {
 		n := min(s.Min+100+2*int64(i), s.Max-1)

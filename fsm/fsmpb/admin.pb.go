@@ -1504,6 +1504,7 @@ type UpdateQueue struct {
 	Topics               *TopicList             `protobuf:"bytes,28,opt,name=topics,proto3" json:"topics,omitempty"`                                                // replaces those of the queue. Absent: they stay
 	RemoveSubscribers    []string               `protobuf:"bytes,29,rep,name=remove_subscribers,json=removeSubscribers,proto3" json:"remove_subscribers,omitempty"` // of a topic
 	NonblockingTopics    []string               `protobuf:"bytes,30,rep,name=nonblocking_topics,json=nonblockingTopics,proto3" json:"nonblocking_topics,omitempty"` // these subscriptions do not block, whoever names them
+	Labels               *LabelList             `protobuf:"bytes,46,opt,name=labels,proto3" json:"labels,omitempty"`                                                // replaces those of the queue. Absent: they stay
 	Workflow             *uint32                `protobuf:"varint,31,opt,name=workflow,proto3,oneof" json:"workflow,omitempty"`
 	OnDead               *string                `protobuf:"bytes,32,opt,name=on_dead,json=onDead,proto3,oneof" json:"on_dead,omitempty"`
 	LiftPauses           bool                   `protobuf:"varint,33,opt,name=lift_pauses,json=liftPauses,proto3" json:"lift_pauses,omitempty"` // that jobs have asked for
@@ -1755,6 +1756,13 @@ func (x *UpdateQueue) GetNonblockingTopics() []string {
 	return nil
 }
 
+func (x *UpdateQueue) GetLabels() *LabelList {
+	if x != nil {
+		return x.Labels
+	}
+	return nil
+}
+
 func (x *UpdateQueue) GetWorkflow() uint32 {
 	if x != nil && x.Workflow != nil {
 		return *x.Workflow
@@ -1848,6 +1856,50 @@ func (x *TopicList) GetNames() []string {
 	return nil
 }
 
+type LabelList struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Names         []string               `protobuf:"bytes,1,rep,name=names,proto3" json:"names,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LabelList) Reset() {
+	*x = LabelList{}
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[27]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LabelList) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LabelList) ProtoMessage() {}
+
+func (x *LabelList) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[27]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LabelList.ProtoReflect.Descriptor instead.
+func (*LabelList) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{27}
+}
+
+func (x *LabelList) GetNames() []string {
+	if x != nil {
+		return x.Names
+	}
+	return nil
+}
+
 // DeleteIdleQueue is the leader's decision that a temporary queue has had no consumer for its delete_when_idle.
 type DeleteIdleQueue struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1858,7 +1910,7 @@ type DeleteIdleQueue struct {
 
 func (x *DeleteIdleQueue) Reset() {
 	*x = DeleteIdleQueue{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[27]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1870,7 +1922,7 @@ func (x *DeleteIdleQueue) String() string {
 func (*DeleteIdleQueue) ProtoMessage() {}
 
 func (x *DeleteIdleQueue) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[27]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1883,7 +1935,7 @@ func (x *DeleteIdleQueue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteIdleQueue.ProtoReflect.Descriptor instead.
 func (*DeleteIdleQueue) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{27}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *DeleteIdleQueue) GetId() uint64 {
@@ -1905,7 +1957,7 @@ type DeleteQueue struct {
 
 func (x *DeleteQueue) Reset() {
 	*x = DeleteQueue{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[28]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1917,7 +1969,7 @@ func (x *DeleteQueue) String() string {
 func (*DeleteQueue) ProtoMessage() {}
 
 func (x *DeleteQueue) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[28]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1930,7 +1982,7 @@ func (x *DeleteQueue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteQueue.ProtoReflect.Descriptor instead.
 func (*DeleteQueue) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{28}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *DeleteQueue) GetName() string {
@@ -1972,7 +2024,7 @@ type PurgeQueue struct {
 
 func (x *PurgeQueue) Reset() {
 	*x = PurgeQueue{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[29]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1984,7 +2036,7 @@ func (x *PurgeQueue) String() string {
 func (*PurgeQueue) ProtoMessage() {}
 
 func (x *PurgeQueue) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[29]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1997,7 +2049,7 @@ func (x *PurgeQueue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PurgeQueue.ProtoReflect.Descriptor instead.
 func (*PurgeQueue) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{29}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *PurgeQueue) GetName() string {
@@ -2026,7 +2078,7 @@ type CountLosses struct {
 
 func (x *CountLosses) Reset() {
 	*x = CountLosses{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[30]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2038,7 +2090,7 @@ func (x *CountLosses) String() string {
 func (*CountLosses) ProtoMessage() {}
 
 func (x *CountLosses) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[30]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2051,7 +2103,7 @@ func (x *CountLosses) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountLosses.ProtoReflect.Descriptor instead.
 func (*CountLosses) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{30}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *CountLosses) GetQueue() string {
@@ -2085,7 +2137,7 @@ type Losses struct {
 
 func (x *Losses) Reset() {
 	*x = Losses{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[31]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2097,7 +2149,7 @@ func (x *Losses) String() string {
 func (*Losses) ProtoMessage() {}
 
 func (x *Losses) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[31]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2110,7 +2162,7 @@ func (x *Losses) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Losses.ProtoReflect.Descriptor instead.
 func (*Losses) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{31}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Losses) GetCount() uint64 {
@@ -2138,7 +2190,7 @@ type TrimFinished struct {
 
 func (x *TrimFinished) Reset() {
 	*x = TrimFinished{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[32]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2150,7 +2202,7 @@ func (x *TrimFinished) String() string {
 func (*TrimFinished) ProtoMessage() {}
 
 func (x *TrimFinished) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[32]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2163,7 +2215,7 @@ func (x *TrimFinished) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrimFinished.ProtoReflect.Descriptor instead.
 func (*TrimFinished) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{32}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *TrimFinished) GetPercent() uint32 {
@@ -2197,7 +2249,7 @@ type CreateTask struct {
 
 func (x *CreateTask) Reset() {
 	*x = CreateTask{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[33]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2209,7 +2261,7 @@ func (x *CreateTask) String() string {
 func (*CreateTask) ProtoMessage() {}
 
 func (x *CreateTask) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[33]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2222,7 +2274,7 @@ func (x *CreateTask) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTask.ProtoReflect.Descriptor instead.
 func (*CreateTask) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{33}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *CreateTask) GetQueue() string {
@@ -2295,7 +2347,7 @@ type StepTask struct {
 
 func (x *StepTask) Reset() {
 	*x = StepTask{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[34]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2307,7 +2359,7 @@ func (x *StepTask) String() string {
 func (*StepTask) ProtoMessage() {}
 
 func (x *StepTask) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[34]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2320,7 +2372,7 @@ func (x *StepTask) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepTask.ProtoReflect.Descriptor instead.
 func (*StepTask) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{34}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *StepTask) GetId() uint64 {
@@ -2370,7 +2422,7 @@ type UpdateTask struct {
 
 func (x *UpdateTask) Reset() {
 	*x = UpdateTask{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[35]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2382,7 +2434,7 @@ func (x *UpdateTask) String() string {
 func (*UpdateTask) ProtoMessage() {}
 
 func (x *UpdateTask) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[35]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2395,7 +2447,7 @@ func (x *UpdateTask) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateTask.ProtoReflect.Descriptor instead.
 func (*UpdateTask) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{35}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *UpdateTask) GetId() uint64 {
@@ -2429,7 +2481,7 @@ type CancelTask struct {
 
 func (x *CancelTask) Reset() {
 	*x = CancelTask{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[36]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2441,7 +2493,7 @@ func (x *CancelTask) String() string {
 func (*CancelTask) ProtoMessage() {}
 
 func (x *CancelTask) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[36]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2454,7 +2506,7 @@ func (x *CancelTask) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelTask.ProtoReflect.Descriptor instead.
 func (*CancelTask) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{36}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *CancelTask) GetId() uint64 {
@@ -2476,7 +2528,7 @@ type CreateSchedule struct {
 
 func (x *CreateSchedule) Reset() {
 	*x = CreateSchedule{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[37]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2488,7 +2540,7 @@ func (x *CreateSchedule) String() string {
 func (*CreateSchedule) ProtoMessage() {}
 
 func (x *CreateSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[37]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2501,7 +2553,7 @@ func (x *CreateSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateSchedule.ProtoReflect.Descriptor instead.
 func (*CreateSchedule) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{37}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *CreateSchedule) GetSchedule() *Schedule {
@@ -2530,7 +2582,7 @@ type UpdateSchedule struct {
 
 func (x *UpdateSchedule) Reset() {
 	*x = UpdateSchedule{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[38]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2542,7 +2594,7 @@ func (x *UpdateSchedule) String() string {
 func (*UpdateSchedule) ProtoMessage() {}
 
 func (x *UpdateSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[38]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2555,7 +2607,7 @@ func (x *UpdateSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateSchedule.ProtoReflect.Descriptor instead.
 func (*UpdateSchedule) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{38}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *UpdateSchedule) GetSchedule() *Schedule {
@@ -2581,7 +2633,7 @@ type DeleteSchedule struct {
 
 func (x *DeleteSchedule) Reset() {
 	*x = DeleteSchedule{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[39]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2593,7 +2645,7 @@ func (x *DeleteSchedule) String() string {
 func (*DeleteSchedule) ProtoMessage() {}
 
 func (x *DeleteSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[39]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2606,7 +2658,7 @@ func (x *DeleteSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteSchedule.ProtoReflect.Descriptor instead.
 func (*DeleteSchedule) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{39}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *DeleteSchedule) GetName() string {
@@ -2629,7 +2681,7 @@ type FireSchedule struct {
 
 func (x *FireSchedule) Reset() {
 	*x = FireSchedule{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[40]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2641,7 +2693,7 @@ func (x *FireSchedule) String() string {
 func (*FireSchedule) ProtoMessage() {}
 
 func (x *FireSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[40]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2654,7 +2706,7 @@ func (x *FireSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FireSchedule.ProtoReflect.Descriptor instead.
 func (*FireSchedule) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{40}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *FireSchedule) GetName() string {
@@ -2696,7 +2748,7 @@ type PutCustomerSchedule struct {
 
 func (x *PutCustomerSchedule) Reset() {
 	*x = PutCustomerSchedule{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[41]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2708,7 +2760,7 @@ func (x *PutCustomerSchedule) String() string {
 func (*PutCustomerSchedule) ProtoMessage() {}
 
 func (x *PutCustomerSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[41]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2721,7 +2773,7 @@ func (x *PutCustomerSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutCustomerSchedule.ProtoReflect.Descriptor instead.
 func (*PutCustomerSchedule) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{41}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *PutCustomerSchedule) GetQueue() string {
@@ -2750,7 +2802,7 @@ type DeleteCustomerSchedules struct {
 
 func (x *DeleteCustomerSchedules) Reset() {
 	*x = DeleteCustomerSchedules{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[42]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2762,7 +2814,7 @@ func (x *DeleteCustomerSchedules) String() string {
 func (*DeleteCustomerSchedules) ProtoMessage() {}
 
 func (x *DeleteCustomerSchedules) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[42]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2775,7 +2827,7 @@ func (x *DeleteCustomerSchedules) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteCustomerSchedules.ProtoReflect.Descriptor instead.
 func (*DeleteCustomerSchedules) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{42}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *DeleteCustomerSchedules) GetQueue() string {
@@ -2809,7 +2861,7 @@ type FireCustomerSchedules struct {
 
 func (x *FireCustomerSchedules) Reset() {
 	*x = FireCustomerSchedules{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[43]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2821,7 +2873,7 @@ func (x *FireCustomerSchedules) String() string {
 func (*FireCustomerSchedules) ProtoMessage() {}
 
 func (x *FireCustomerSchedules) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[43]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2834,7 +2886,7 @@ func (x *FireCustomerSchedules) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FireCustomerSchedules.ProtoReflect.Descriptor instead.
 func (*FireCustomerSchedules) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{43}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *FireCustomerSchedules) GetFirings() []*Firing {
@@ -2861,7 +2913,7 @@ type Firing struct {
 
 func (x *Firing) Reset() {
 	*x = Firing{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[44]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2873,7 +2925,7 @@ func (x *Firing) String() string {
 func (*Firing) ProtoMessage() {}
 
 func (x *Firing) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[44]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2886,7 +2938,7 @@ func (x *Firing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Firing.ProtoReflect.Descriptor instead.
 func (*Firing) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{44}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Firing) GetQueue() uint64 {
@@ -2954,7 +3006,7 @@ type RegisteredSession struct {
 
 func (x *RegisteredSession) Reset() {
 	*x = RegisteredSession{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[45]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2966,7 +3018,7 @@ func (x *RegisteredSession) String() string {
 func (*RegisteredSession) ProtoMessage() {}
 
 func (x *RegisteredSession) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[45]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2979,7 +3031,7 @@ func (x *RegisteredSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RegisteredSession.ProtoReflect.Descriptor instead.
 func (*RegisteredSession) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{45}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *RegisteredSession) GetEpoch() uint64 {
@@ -3027,7 +3079,7 @@ type Query struct {
 
 func (x *Query) Reset() {
 	*x = Query{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[46]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3039,7 +3091,7 @@ func (x *Query) String() string {
 func (*Query) ProtoMessage() {}
 
 func (x *Query) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[46]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3052,7 +3104,7 @@ func (x *Query) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Query.ProtoReflect.Descriptor instead.
 func (*Query) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{46}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Query) GetPrincipal() *Principal {
@@ -3449,7 +3501,7 @@ type GetUser struct {
 
 func (x *GetUser) Reset() {
 	*x = GetUser{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[47]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3461,7 +3513,7 @@ func (x *GetUser) String() string {
 func (*GetUser) ProtoMessage() {}
 
 func (x *GetUser) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[47]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3474,7 +3526,7 @@ func (x *GetUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetUser.ProtoReflect.Descriptor instead.
 func (*GetUser) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{47}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *GetUser) GetName() string {
@@ -3495,7 +3547,7 @@ type CheckLeases struct {
 
 func (x *CheckLeases) Reset() {
 	*x = CheckLeases{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[48]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3507,7 +3559,7 @@ func (x *CheckLeases) String() string {
 func (*CheckLeases) ProtoMessage() {}
 
 func (x *CheckLeases) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[48]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3520,7 +3572,7 @@ func (x *CheckLeases) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckLeases.ProtoReflect.Descriptor instead.
 func (*CheckLeases) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{48}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *CheckLeases) GetQueue() string {
@@ -3547,7 +3599,7 @@ type LostLeases struct {
 
 func (x *LostLeases) Reset() {
 	*x = LostLeases{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[49]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3559,7 +3611,7 @@ func (x *LostLeases) String() string {
 func (*LostLeases) ProtoMessage() {}
 
 func (x *LostLeases) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[49]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3572,7 +3624,7 @@ func (x *LostLeases) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostLeases.ProtoReflect.Descriptor instead.
 func (*LostLeases) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{49}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *LostLeases) GetPositions() []uint32 {
@@ -3604,7 +3656,7 @@ type ListQueues struct {
 
 func (x *ListQueues) Reset() {
 	*x = ListQueues{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[50]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3616,7 +3668,7 @@ func (x *ListQueues) String() string {
 func (*ListQueues) ProtoMessage() {}
 
 func (x *ListQueues) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[50]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3629,7 +3681,7 @@ func (x *ListQueues) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListQueues.ProtoReflect.Descriptor instead.
 func (*ListQueues) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{50}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *ListQueues) GetAfter() string {
@@ -3694,7 +3746,7 @@ type ListGroups struct {
 
 func (x *ListGroups) Reset() {
 	*x = ListGroups{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[51]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3706,7 +3758,7 @@ func (x *ListGroups) String() string {
 func (*ListGroups) ProtoMessage() {}
 
 func (x *ListGroups) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[51]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3719,7 +3771,7 @@ func (x *ListGroups) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGroups.ProtoReflect.Descriptor instead.
 func (*ListGroups) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{51}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *ListGroups) GetQueue() string {
@@ -3755,7 +3807,7 @@ type ListSchedules struct {
 
 func (x *ListSchedules) Reset() {
 	*x = ListSchedules{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[52]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3767,7 +3819,7 @@ func (x *ListSchedules) String() string {
 func (*ListSchedules) ProtoMessage() {}
 
 func (x *ListSchedules) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[52]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3780,7 +3832,7 @@ func (x *ListSchedules) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSchedules.ProtoReflect.Descriptor instead.
 func (*ListSchedules) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{52}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *ListSchedules) GetAfter() string {
@@ -3818,7 +3870,7 @@ type ListCustomerSchedules struct {
 
 func (x *ListCustomerSchedules) Reset() {
 	*x = ListCustomerSchedules{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[53]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3830,7 +3882,7 @@ func (x *ListCustomerSchedules) String() string {
 func (*ListCustomerSchedules) ProtoMessage() {}
 
 func (x *ListCustomerSchedules) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[53]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3843,7 +3895,7 @@ func (x *ListCustomerSchedules) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCustomerSchedules.ProtoReflect.Descriptor instead.
 func (*ListCustomerSchedules) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{53}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *ListCustomerSchedules) GetQueue() string {
@@ -3891,7 +3943,7 @@ type CheckScheduleName struct {
 
 func (x *CheckScheduleName) Reset() {
 	*x = CheckScheduleName{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[54]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3903,7 +3955,7 @@ func (x *CheckScheduleName) String() string {
 func (*CheckScheduleName) ProtoMessage() {}
 
 func (x *CheckScheduleName) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[54]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3916,7 +3968,7 @@ func (x *CheckScheduleName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckScheduleName.ProtoReflect.Descriptor instead.
 func (*CheckScheduleName) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{54}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *CheckScheduleName) GetName() string {
@@ -3935,7 +3987,7 @@ type GetQueue struct {
 
 func (x *GetQueue) Reset() {
 	*x = GetQueue{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[55]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3947,7 +3999,7 @@ func (x *GetQueue) String() string {
 func (*GetQueue) ProtoMessage() {}
 
 func (x *GetQueue) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[55]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3960,7 +4012,7 @@ func (x *GetQueue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetQueue.ProtoReflect.Descriptor instead.
 func (*GetQueue) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{55}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *GetQueue) GetName() string {
@@ -3978,7 +4030,7 @@ type GetKeys struct {
 
 func (x *GetKeys) Reset() {
 	*x = GetKeys{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[56]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3990,7 +4042,7 @@ func (x *GetKeys) String() string {
 func (*GetKeys) ProtoMessage() {}
 
 func (x *GetKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[56]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4003,7 +4055,7 @@ func (x *GetKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetKeys.ProtoReflect.Descriptor instead.
 func (*GetKeys) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{56}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{57}
 }
 
 // CheckBackup returns the last applied entry if the principal may download a backup.
@@ -4015,7 +4067,7 @@ type CheckBackup struct {
 
 func (x *CheckBackup) Reset() {
 	*x = CheckBackup{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[57]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4027,7 +4079,7 @@ func (x *CheckBackup) String() string {
 func (*CheckBackup) ProtoMessage() {}
 
 func (x *CheckBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[57]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4040,7 +4092,7 @@ func (x *CheckBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckBackup.ProtoReflect.Descriptor instead.
 func (*CheckBackup) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{57}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{58}
 }
 
 // CheckPrincipal returns who the principal is, or an error if the right is missing.
@@ -4054,7 +4106,7 @@ type CheckPrincipal struct {
 
 func (x *CheckPrincipal) Reset() {
 	*x = CheckPrincipal{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[58]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4066,7 +4118,7 @@ func (x *CheckPrincipal) String() string {
 func (*CheckPrincipal) ProtoMessage() {}
 
 func (x *CheckPrincipal) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[58]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4079,7 +4131,7 @@ func (x *CheckPrincipal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckPrincipal.ProtoReflect.Descriptor instead.
 func (*CheckPrincipal) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{58}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *CheckPrincipal) GetRight() *Right {
@@ -4111,7 +4163,7 @@ type Caller struct {
 
 func (x *Caller) Reset() {
 	*x = Caller{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[59]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4123,7 +4175,7 @@ func (x *Caller) String() string {
 func (*Caller) ProtoMessage() {}
 
 func (x *Caller) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[59]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4136,7 +4188,7 @@ func (x *Caller) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Caller.ProtoReflect.Descriptor instead.
 func (*Caller) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{59}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Caller) GetId() uint64 {
@@ -4192,7 +4244,7 @@ type ListUsers struct {
 
 func (x *ListUsers) Reset() {
 	*x = ListUsers{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[60]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4204,7 +4256,7 @@ func (x *ListUsers) String() string {
 func (*ListUsers) ProtoMessage() {}
 
 func (x *ListUsers) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[60]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4217,7 +4269,7 @@ func (x *ListUsers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListUsers.ProtoReflect.Descriptor instead.
 func (*ListUsers) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{60}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ListUsers) GetAfter() string {
@@ -4246,7 +4298,7 @@ type ListAPIKeys struct {
 
 func (x *ListAPIKeys) Reset() {
 	*x = ListAPIKeys{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[61]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4258,7 +4310,7 @@ func (x *ListAPIKeys) String() string {
 func (*ListAPIKeys) ProtoMessage() {}
 
 func (x *ListAPIKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[61]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4271,7 +4323,7 @@ func (x *ListAPIKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAPIKeys.ProtoReflect.Descriptor instead.
 func (*ListAPIKeys) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{61}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *ListAPIKeys) GetAfter() uint64 {
@@ -4304,7 +4356,7 @@ type ListJoinKeys struct {
 
 func (x *ListJoinKeys) Reset() {
 	*x = ListJoinKeys{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[62]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4316,7 +4368,7 @@ func (x *ListJoinKeys) String() string {
 func (*ListJoinKeys) ProtoMessage() {}
 
 func (x *ListJoinKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[62]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4329,7 +4381,7 @@ func (x *ListJoinKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJoinKeys.ProtoReflect.Descriptor instead.
 func (*ListJoinKeys) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{62}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{63}
 }
 
 // ListTasks lists tasks by ID.
@@ -4344,7 +4396,7 @@ type ListTasks struct {
 
 func (x *ListTasks) Reset() {
 	*x = ListTasks{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[63]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4356,7 +4408,7 @@ func (x *ListTasks) String() string {
 func (*ListTasks) ProtoMessage() {}
 
 func (x *ListTasks) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[63]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4369,7 +4421,7 @@ func (x *ListTasks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTasks.ProtoReflect.Descriptor instead.
 func (*ListTasks) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{63}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *ListTasks) GetAfter() uint64 {
@@ -4404,7 +4456,7 @@ type FindAPIKey struct {
 
 func (x *FindAPIKey) Reset() {
 	*x = FindAPIKey{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[64]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4416,7 +4468,7 @@ func (x *FindAPIKey) String() string {
 func (*FindAPIKey) ProtoMessage() {}
 
 func (x *FindAPIKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[64]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4429,7 +4481,7 @@ func (x *FindAPIKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindAPIKey.ProtoReflect.Descriptor instead.
 func (*FindAPIKey) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{64}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *FindAPIKey) GetId() uint64 {
@@ -4453,7 +4505,7 @@ type ListAudit struct {
 
 func (x *ListAudit) Reset() {
 	*x = ListAudit{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[65]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4465,7 +4517,7 @@ func (x *ListAudit) String() string {
 func (*ListAudit) ProtoMessage() {}
 
 func (x *ListAudit) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[65]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4478,7 +4530,7 @@ func (x *ListAudit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAudit.ProtoReflect.Descriptor instead.
 func (*ListAudit) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{65}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *ListAudit) GetAfter() uint64 {
@@ -4536,7 +4588,7 @@ type PeekMessages struct {
 
 func (x *PeekMessages) Reset() {
 	*x = PeekMessages{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[66]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4548,7 +4600,7 @@ func (x *PeekMessages) String() string {
 func (*PeekMessages) ProtoMessage() {}
 
 func (x *PeekMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[66]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4561,7 +4613,7 @@ func (x *PeekMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeekMessages.ProtoReflect.Descriptor instead.
 func (*PeekMessages) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{66}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *PeekMessages) GetQueue() string {
@@ -4655,7 +4707,7 @@ type FindJobs struct {
 
 func (x *FindJobs) Reset() {
 	*x = FindJobs{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[67]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4667,7 +4719,7 @@ func (x *FindJobs) String() string {
 func (*FindJobs) ProtoMessage() {}
 
 func (x *FindJobs) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[67]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4680,7 +4732,7 @@ func (x *FindJobs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindJobs.ProtoReflect.Descriptor instead.
 func (*FindJobs) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{67}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *FindJobs) GetNumber() uint64 {
@@ -4721,7 +4773,7 @@ type FoundJobs struct {
 
 func (x *FoundJobs) Reset() {
 	*x = FoundJobs{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[68]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4733,7 +4785,7 @@ func (x *FoundJobs) String() string {
 func (*FoundJobs) ProtoMessage() {}
 
 func (x *FoundJobs) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[68]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4746,7 +4798,7 @@ func (x *FoundJobs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FoundJobs.ProtoReflect.Descriptor instead.
 func (*FoundJobs) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{68}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *FoundJobs) GetJobs() []*PeekedMessage {
@@ -4788,7 +4840,7 @@ type MessageFilter struct {
 
 func (x *MessageFilter) Reset() {
 	*x = MessageFilter{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[69]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4800,7 +4852,7 @@ func (x *MessageFilter) String() string {
 func (*MessageFilter) ProtoMessage() {}
 
 func (x *MessageFilter) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[69]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4813,7 +4865,7 @@ func (x *MessageFilter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MessageFilter.ProtoReflect.Descriptor instead.
 func (*MessageFilter) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{69}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *MessageFilter) GetState() MessageState {
@@ -4936,7 +4988,7 @@ type PeekPosition struct {
 
 func (x *PeekPosition) Reset() {
 	*x = PeekPosition{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[70]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4948,7 +5000,7 @@ func (x *PeekPosition) String() string {
 func (*PeekPosition) ProtoMessage() {}
 
 func (x *PeekPosition) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[70]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4961,7 +5013,7 @@ func (x *PeekPosition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeekPosition.ProtoReflect.Descriptor instead.
 func (*PeekPosition) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{70}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *PeekPosition) GetState() MessageState {
@@ -5040,7 +5092,7 @@ type QueryResult struct {
 
 func (x *QueryResult) Reset() {
 	*x = QueryResult{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[71]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5052,7 +5104,7 @@ func (x *QueryResult) String() string {
 func (*QueryResult) ProtoMessage() {}
 
 func (x *QueryResult) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[71]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5065,7 +5117,7 @@ func (x *QueryResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueryResult.ProtoReflect.Descriptor instead.
 func (*QueryResult) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{71}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *QueryResult) GetError() *Error {
@@ -5426,7 +5478,7 @@ type UserList struct {
 
 func (x *UserList) Reset() {
 	*x = UserList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[72]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5438,7 +5490,7 @@ func (x *UserList) String() string {
 func (*UserList) ProtoMessage() {}
 
 func (x *UserList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[72]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5451,7 +5503,7 @@ func (x *UserList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserList.ProtoReflect.Descriptor instead.
 func (*UserList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{72}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *UserList) GetUsers() []*User {
@@ -5478,7 +5530,7 @@ type APIKeyList struct {
 
 func (x *APIKeyList) Reset() {
 	*x = APIKeyList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[73]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5490,7 +5542,7 @@ func (x *APIKeyList) String() string {
 func (*APIKeyList) ProtoMessage() {}
 
 func (x *APIKeyList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[73]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5503,7 +5555,7 @@ func (x *APIKeyList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use APIKeyList.ProtoReflect.Descriptor instead.
 func (*APIKeyList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{73}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *APIKeyList) GetApiKeys() []*APIKey {
@@ -5529,7 +5581,7 @@ type JoinKeyList struct {
 
 func (x *JoinKeyList) Reset() {
 	*x = JoinKeyList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[74]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5541,7 +5593,7 @@ func (x *JoinKeyList) String() string {
 func (*JoinKeyList) ProtoMessage() {}
 
 func (x *JoinKeyList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[74]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5554,7 +5606,7 @@ func (x *JoinKeyList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinKeyList.ProtoReflect.Descriptor instead.
 func (*JoinKeyList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{74}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *JoinKeyList) GetJoinKeys() []*JoinKey {
@@ -5574,7 +5626,7 @@ type TaskList struct {
 
 func (x *TaskList) Reset() {
 	*x = TaskList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[75]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5586,7 +5638,7 @@ func (x *TaskList) String() string {
 func (*TaskList) ProtoMessage() {}
 
 func (x *TaskList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[75]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5599,7 +5651,7 @@ func (x *TaskList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskList.ProtoReflect.Descriptor instead.
 func (*TaskList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{75}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *TaskList) GetTasks() []*Task {
@@ -5626,7 +5678,7 @@ type GroupList struct {
 
 func (x *GroupList) Reset() {
 	*x = GroupList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[76]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5638,7 +5690,7 @@ func (x *GroupList) String() string {
 func (*GroupList) ProtoMessage() {}
 
 func (x *GroupList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[76]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5651,7 +5703,7 @@ func (x *GroupList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupList.ProtoReflect.Descriptor instead.
 func (*GroupList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{76}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *GroupList) GetGroups() []*GroupInfo {
@@ -5683,7 +5735,7 @@ type GroupInfo struct {
 
 func (x *GroupInfo) Reset() {
 	*x = GroupInfo{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[77]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5695,7 +5747,7 @@ func (x *GroupInfo) String() string {
 func (*GroupInfo) ProtoMessage() {}
 
 func (x *GroupInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[77]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5708,7 +5760,7 @@ func (x *GroupInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupInfo.ProtoReflect.Descriptor instead.
 func (*GroupInfo) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{77}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *GroupInfo) GetName() string {
@@ -5764,7 +5816,7 @@ type ScheduleList struct {
 
 func (x *ScheduleList) Reset() {
 	*x = ScheduleList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[78]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5776,7 +5828,7 @@ func (x *ScheduleList) String() string {
 func (*ScheduleList) ProtoMessage() {}
 
 func (x *ScheduleList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[78]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5789,7 +5841,7 @@ func (x *ScheduleList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleList.ProtoReflect.Descriptor instead.
 func (*ScheduleList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{78}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *ScheduleList) GetSchedules() []*Schedule {
@@ -5837,7 +5889,7 @@ type Schedule struct {
 
 func (x *Schedule) Reset() {
 	*x = Schedule{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[79]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5849,7 +5901,7 @@ func (x *Schedule) String() string {
 func (*Schedule) ProtoMessage() {}
 
 func (x *Schedule) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[79]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5862,7 +5914,7 @@ func (x *Schedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Schedule.ProtoReflect.Descriptor instead.
 func (*Schedule) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{79}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *Schedule) GetName() string {
@@ -5973,7 +6025,7 @@ type AuditList struct {
 
 func (x *AuditList) Reset() {
 	*x = AuditList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[80]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5985,7 +6037,7 @@ func (x *AuditList) String() string {
 func (*AuditList) ProtoMessage() {}
 
 func (x *AuditList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[80]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5998,7 +6050,7 @@ func (x *AuditList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditList.ProtoReflect.Descriptor instead.
 func (*AuditList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{80}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *AuditList) GetRecords() []*AuditRecord {
@@ -6029,7 +6081,7 @@ type PeekResult struct {
 
 func (x *PeekResult) Reset() {
 	*x = PeekResult{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[81]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6041,7 +6093,7 @@ func (x *PeekResult) String() string {
 func (*PeekResult) ProtoMessage() {}
 
 func (x *PeekResult) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[81]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6054,7 +6106,7 @@ func (x *PeekResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeekResult.ProtoReflect.Descriptor instead.
 func (*PeekResult) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{81}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *PeekResult) GetMessages() []*PeekedMessage {
@@ -6111,7 +6163,7 @@ type WaitReason struct {
 
 func (x *WaitReason) Reset() {
 	*x = WaitReason{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[82]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6123,7 +6175,7 @@ func (x *WaitReason) String() string {
 func (*WaitReason) ProtoMessage() {}
 
 func (x *WaitReason) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[82]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6136,7 +6188,7 @@ func (x *WaitReason) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WaitReason.ProtoReflect.Descriptor instead.
 func (*WaitReason) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{82}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *WaitReason) GetBlocker() string {
@@ -6244,7 +6296,7 @@ type PeekedMessage struct {
 
 func (x *PeekedMessage) Reset() {
 	*x = PeekedMessage{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[83]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6256,7 +6308,7 @@ func (x *PeekedMessage) String() string {
 func (*PeekedMessage) ProtoMessage() {}
 
 func (x *PeekedMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[83]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6269,7 +6321,7 @@ func (x *PeekedMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeekedMessage.ProtoReflect.Descriptor instead.
 func (*PeekedMessage) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{83}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *PeekedMessage) GetNumber() uint64 {
@@ -6457,7 +6509,7 @@ type QueueList struct {
 
 func (x *QueueList) Reset() {
 	*x = QueueList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[84]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6469,7 +6521,7 @@ func (x *QueueList) String() string {
 func (*QueueList) ProtoMessage() {}
 
 func (x *QueueList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[84]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6482,7 +6534,7 @@ func (x *QueueList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueList.ProtoReflect.Descriptor instead.
 func (*QueueList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{84}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *QueueList) GetQueues() []*QueueInfo {
@@ -6511,7 +6563,7 @@ type Keys struct {
 
 func (x *Keys) Reset() {
 	*x = Keys{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[85]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6523,7 +6575,7 @@ func (x *Keys) String() string {
 func (*Keys) ProtoMessage() {}
 
 func (x *Keys) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[85]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6536,7 +6588,7 @@ func (x *Keys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Keys.ProtoReflect.Descriptor instead.
 func (*Keys) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{85}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *Keys) GetSigningKeys() []*SigningKey {
@@ -6606,7 +6658,7 @@ type QueueInfo struct {
 
 func (x *QueueInfo) Reset() {
 	*x = QueueInfo{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[86]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6618,7 +6670,7 @@ func (x *QueueInfo) String() string {
 func (*QueueInfo) ProtoMessage() {}
 
 func (x *QueueInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[86]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6631,7 +6683,7 @@ func (x *QueueInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueInfo.ProtoReflect.Descriptor instead.
 func (*QueueInfo) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{86}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *QueueInfo) GetName() string {
@@ -6912,7 +6964,7 @@ type LimiterInfo struct {
 
 func (x *LimiterInfo) Reset() {
 	*x = LimiterInfo{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[87]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6924,7 +6976,7 @@ func (x *LimiterInfo) String() string {
 func (*LimiterInfo) ProtoMessage() {}
 
 func (x *LimiterInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[87]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6937,7 +6989,7 @@ func (x *LimiterInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LimiterInfo.ProtoReflect.Descriptor instead.
 func (*LimiterInfo) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{87}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *LimiterInfo) GetLeased() uint64 {
@@ -7002,7 +7054,7 @@ type LimiterMember struct {
 
 func (x *LimiterMember) Reset() {
 	*x = LimiterMember{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[88]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7014,7 +7066,7 @@ func (x *LimiterMember) String() string {
 func (*LimiterMember) ProtoMessage() {}
 
 func (x *LimiterMember) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[88]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7027,7 +7079,7 @@ func (x *LimiterMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LimiterMember.ProtoReflect.Descriptor instead.
 func (*LimiterMember) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{88}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *LimiterMember) GetQueue() string {
@@ -7077,7 +7129,7 @@ type HungJobs struct {
 
 func (x *HungJobs) Reset() {
 	*x = HungJobs{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[89]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7089,7 +7141,7 @@ func (x *HungJobs) String() string {
 func (*HungJobs) ProtoMessage() {}
 
 func (x *HungJobs) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[89]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7102,7 +7154,7 @@ func (x *HungJobs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HungJobs.ProtoReflect.Descriptor instead.
 func (*HungJobs) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{89}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *HungJobs) GetCount() uint64 {
@@ -7138,7 +7190,7 @@ type Blocker struct {
 
 func (x *Blocker) Reset() {
 	*x = Blocker{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[90]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7150,7 +7202,7 @@ func (x *Blocker) String() string {
 func (*Blocker) ProtoMessage() {}
 
 func (x *Blocker) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[90]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7163,7 +7215,7 @@ func (x *Blocker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Blocker.ProtoReflect.Descriptor instead.
 func (*Blocker) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{90}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *Blocker) GetQueue() string {
@@ -7198,7 +7250,7 @@ type Subscriber struct {
 
 func (x *Subscriber) Reset() {
 	*x = Subscriber{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[91]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7210,7 +7262,7 @@ func (x *Subscriber) String() string {
 func (*Subscriber) ProtoMessage() {}
 
 func (x *Subscriber) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[91]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7223,7 +7275,7 @@ func (x *Subscriber) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subscriber.ProtoReflect.Descriptor instead.
 func (*Subscriber) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{91}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *Subscriber) GetQueue() string {
@@ -7262,7 +7314,7 @@ type QueueNeeds struct {
 
 func (x *QueueNeeds) Reset() {
 	*x = QueueNeeds{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[92]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7274,7 +7326,7 @@ func (x *QueueNeeds) String() string {
 func (*QueueNeeds) ProtoMessage() {}
 
 func (x *QueueNeeds) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[92]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7287,7 +7339,7 @@ func (x *QueueNeeds) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueNeeds.ProtoReflect.Descriptor instead.
 func (*QueueNeeds) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{92}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *QueueNeeds) GetQueues() uint32 {
@@ -7363,7 +7415,7 @@ type Task struct {
 
 func (x *Task) Reset() {
 	*x = Task{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[93]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7375,7 +7427,7 @@ func (x *Task) String() string {
 func (*Task) ProtoMessage() {}
 
 func (x *Task) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[93]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7388,7 +7440,7 @@ func (x *Task) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Task.ProtoReflect.Descriptor instead.
 func (*Task) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{93}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *Task) GetId() uint64 {
@@ -7557,7 +7609,7 @@ type Cluster struct {
 
 func (x *Cluster) Reset() {
 	*x = Cluster{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[94]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7569,7 +7621,7 @@ func (x *Cluster) String() string {
 func (*Cluster) ProtoMessage() {}
 
 func (x *Cluster) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[94]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7582,7 +7634,7 @@ func (x *Cluster) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cluster.ProtoReflect.Descriptor instead.
 func (*Cluster) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{94}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *Cluster) GetId() string {
@@ -7619,7 +7671,7 @@ type JoinKey struct {
 
 func (x *JoinKey) Reset() {
 	*x = JoinKey{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[95]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7631,7 +7683,7 @@ func (x *JoinKey) String() string {
 func (*JoinKey) ProtoMessage() {}
 
 func (x *JoinKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[95]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7644,7 +7696,7 @@ func (x *JoinKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinKey.ProtoReflect.Descriptor instead.
 func (*JoinKey) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{95}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *JoinKey) GetId() string {
@@ -7685,7 +7737,7 @@ type SigningKey struct {
 
 func (x *SigningKey) Reset() {
 	*x = SigningKey{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[96]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7697,7 +7749,7 @@ func (x *SigningKey) String() string {
 func (*SigningKey) ProtoMessage() {}
 
 func (x *SigningKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[96]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7710,7 +7762,7 @@ func (x *SigningKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SigningKey.ProtoReflect.Descriptor instead.
 func (*SigningKey) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{96}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *SigningKey) GetId() string {
@@ -7743,7 +7795,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[97]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7755,7 +7807,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[97]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7768,7 +7820,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{97}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *Member) GetId() string {
@@ -7843,7 +7895,7 @@ type User struct {
 
 func (x *User) Reset() {
 	*x = User{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[98]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7855,7 +7907,7 @@ func (x *User) String() string {
 func (*User) ProtoMessage() {}
 
 func (x *User) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[98]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7868,7 +7920,7 @@ func (x *User) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use User.ProtoReflect.Descriptor instead.
 func (*User) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{98}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *User) GetId() uint64 {
@@ -7951,7 +8003,7 @@ type APIKey struct {
 
 func (x *APIKey) Reset() {
 	*x = APIKey{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[99]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7963,7 +8015,7 @@ func (x *APIKey) String() string {
 func (*APIKey) ProtoMessage() {}
 
 func (x *APIKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[99]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7976,7 +8028,7 @@ func (x *APIKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use APIKey.ProtoReflect.Descriptor instead.
 func (*APIKey) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{99}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *APIKey) GetId() uint64 {
@@ -8083,7 +8135,7 @@ type Issuer struct {
 
 func (x *Issuer) Reset() {
 	*x = Issuer{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[100]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8095,7 +8147,7 @@ func (x *Issuer) String() string {
 func (*Issuer) ProtoMessage() {}
 
 func (x *Issuer) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[100]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8108,7 +8160,7 @@ func (x *Issuer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Issuer.ProtoReflect.Descriptor instead.
 func (*Issuer) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{100}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *Issuer) GetId() uint64 {
@@ -8200,7 +8252,7 @@ type IssuerRule struct {
 
 func (x *IssuerRule) Reset() {
 	*x = IssuerRule{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[101]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8212,7 +8264,7 @@ func (x *IssuerRule) String() string {
 func (*IssuerRule) ProtoMessage() {}
 
 func (x *IssuerRule) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[101]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8225,7 +8277,7 @@ func (x *IssuerRule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssuerRule.ProtoReflect.Descriptor instead.
 func (*IssuerRule) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{101}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *IssuerRule) GetId() uint64 {
@@ -8258,7 +8310,7 @@ type DeleteIssuer struct {
 
 func (x *DeleteIssuer) Reset() {
 	*x = DeleteIssuer{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[102]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8270,7 +8322,7 @@ func (x *DeleteIssuer) String() string {
 func (*DeleteIssuer) ProtoMessage() {}
 
 func (x *DeleteIssuer) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[102]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8283,7 +8335,7 @@ func (x *DeleteIssuer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteIssuer.ProtoReflect.Descriptor instead.
 func (*DeleteIssuer) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{102}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *DeleteIssuer) GetName() string {
@@ -8302,7 +8354,7 @@ type ListIssuers struct {
 
 func (x *ListIssuers) Reset() {
 	*x = ListIssuers{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[103]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8314,7 +8366,7 @@ func (x *ListIssuers) String() string {
 func (*ListIssuers) ProtoMessage() {}
 
 func (x *ListIssuers) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[103]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8327,7 +8379,7 @@ func (x *ListIssuers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListIssuers.ProtoReflect.Descriptor instead.
 func (*ListIssuers) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{103}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{104}
 }
 
 type IssuerList struct {
@@ -8339,7 +8391,7 @@ type IssuerList struct {
 
 func (x *IssuerList) Reset() {
 	*x = IssuerList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[104]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8351,7 +8403,7 @@ func (x *IssuerList) String() string {
 func (*IssuerList) ProtoMessage() {}
 
 func (x *IssuerList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[104]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8364,7 +8416,7 @@ func (x *IssuerList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssuerList.ProtoReflect.Descriptor instead.
 func (*IssuerList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{104}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *IssuerList) GetIssuers() []*Issuer {
@@ -8391,7 +8443,7 @@ type TokenFamily struct {
 
 func (x *TokenFamily) Reset() {
 	*x = TokenFamily{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[105]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8403,7 +8455,7 @@ func (x *TokenFamily) String() string {
 func (*TokenFamily) ProtoMessage() {}
 
 func (x *TokenFamily) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[105]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8416,7 +8468,7 @@ func (x *TokenFamily) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenFamily.ProtoReflect.Descriptor instead.
 func (*TokenFamily) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{105}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *TokenFamily) GetId() uint64 {
@@ -8486,7 +8538,7 @@ type Rotation struct {
 
 func (x *Rotation) Reset() {
 	*x = Rotation{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[106]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8498,7 +8550,7 @@ func (x *Rotation) String() string {
 func (*Rotation) ProtoMessage() {}
 
 func (x *Rotation) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[106]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8511,7 +8563,7 @@ func (x *Rotation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rotation.ProtoReflect.Descriptor instead.
 func (*Rotation) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{106}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *Rotation) GetGeneration() uint64 {
@@ -8551,7 +8603,7 @@ type AuditRecord struct {
 
 func (x *AuditRecord) Reset() {
 	*x = AuditRecord{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[107]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8563,7 +8615,7 @@ func (x *AuditRecord) String() string {
 func (*AuditRecord) ProtoMessage() {}
 
 func (x *AuditRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[107]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8576,7 +8628,7 @@ func (x *AuditRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRecord.ProtoReflect.Descriptor instead.
 func (*AuditRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{107}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *AuditRecord) GetId() uint64 {
@@ -8693,7 +8745,7 @@ type Quota struct {
 
 func (x *Quota) Reset() {
 	*x = Quota{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[108]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8705,7 +8757,7 @@ func (x *Quota) String() string {
 func (*Quota) ProtoMessage() {}
 
 func (x *Quota) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[108]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8718,7 +8770,7 @@ func (x *Quota) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Quota.ProtoReflect.Descriptor instead.
 func (*Quota) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{108}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *Quota) GetId() uint64 {
@@ -8783,7 +8835,7 @@ type PutQuota struct {
 
 func (x *PutQuota) Reset() {
 	*x = PutQuota{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[109]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8795,7 +8847,7 @@ func (x *PutQuota) String() string {
 func (*PutQuota) ProtoMessage() {}
 
 func (x *PutQuota) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[109]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8808,7 +8860,7 @@ func (x *PutQuota) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutQuota.ProtoReflect.Descriptor instead.
 func (*PutQuota) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{109}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *PutQuota) GetPrefix() string {
@@ -8848,7 +8900,7 @@ type DeleteQuota struct {
 
 func (x *DeleteQuota) Reset() {
 	*x = DeleteQuota{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[110]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8860,7 +8912,7 @@ func (x *DeleteQuota) String() string {
 func (*DeleteQuota) ProtoMessage() {}
 
 func (x *DeleteQuota) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[110]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8873,7 +8925,7 @@ func (x *DeleteQuota) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteQuota.ProtoReflect.Descriptor instead.
 func (*DeleteQuota) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{110}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *DeleteQuota) GetPrefix() string {
@@ -8892,7 +8944,7 @@ type ListQuotas struct {
 
 func (x *ListQuotas) Reset() {
 	*x = ListQuotas{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[111]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8904,7 +8956,7 @@ func (x *ListQuotas) String() string {
 func (*ListQuotas) ProtoMessage() {}
 
 func (x *ListQuotas) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[111]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8917,7 +8969,7 @@ func (x *ListQuotas) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListQuotas.ProtoReflect.Descriptor instead.
 func (*ListQuotas) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{111}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{112}
 }
 
 type QuotaInfo struct {
@@ -8936,7 +8988,7 @@ type QuotaInfo struct {
 
 func (x *QuotaInfo) Reset() {
 	*x = QuotaInfo{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[112]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8948,7 +9000,7 @@ func (x *QuotaInfo) String() string {
 func (*QuotaInfo) ProtoMessage() {}
 
 func (x *QuotaInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[112]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8961,7 +9013,7 @@ func (x *QuotaInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QuotaInfo.ProtoReflect.Descriptor instead.
 func (*QuotaInfo) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{112}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *QuotaInfo) GetPrefix() string {
@@ -9030,7 +9082,7 @@ type QuotaList struct {
 
 func (x *QuotaList) Reset() {
 	*x = QuotaList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[113]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9042,7 +9094,7 @@ func (x *QuotaList) String() string {
 func (*QuotaList) ProtoMessage() {}
 
 func (x *QuotaList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[113]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9055,7 +9107,7 @@ func (x *QuotaList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QuotaList.ProtoReflect.Descriptor instead.
 func (*QuotaList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{113}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *QuotaList) GetQuotas() []*QuotaInfo {
@@ -9171,7 +9223,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\"[\n" +
 	"\vCreateQueue\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x128\n" +
-	"\bsettings\x18\x02 \x01(\v2\x1c.fastqueue.fsm.QueueSettingsR\bsettings\"\xe2\x10\n" +
+	"\bsettings\x18\x02 \x01(\v2\x1c.fastqueue.fsm.QueueSettingsR\bsettings\"\xa0\x11\n" +
 	"\vUpdateQueue\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\"\n" +
 	"\n" +
@@ -9208,7 +9260,8 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x0efresh_attempts\x18\x1b \x01(\rH\x16R\rfreshAttempts\x88\x01\x01\x126\n" +
 	"\x06topics\x18\x1c \x01(\v2\x1e.fastqueue.fsm.admin.TopicListR\x06topics\x12-\n" +
 	"\x12remove_subscribers\x18\x1d \x03(\tR\x11removeSubscribers\x12-\n" +
-	"\x12nonblocking_topics\x18\x1e \x03(\tR\x11nonblockingTopics\x12\x1f\n" +
+	"\x12nonblocking_topics\x18\x1e \x03(\tR\x11nonblockingTopics\x12<\n" +
+	"\x06labels\x18. \x01(\v2\x1e.fastqueue.fsm.admin.LabelListB\x04\x88\xb5\x18\aR\x06labels\x12\x1f\n" +
 	"\bworkflow\x18\x1f \x01(\rH\x17R\bworkflow\x88\x01\x01\x12\x1c\n" +
 	"\aon_dead\x18  \x01(\tH\x18R\x06onDead\x88\x01\x01\x12\x1f\n" +
 	"\vlift_pauses\x18! \x01(\bR\n" +
@@ -9251,7 +9304,9 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x0e_max_schedulesB\x10\n" +
 	"\x0e_interruptible\"!\n" +
 	"\tTopicList\x12\x14\n" +
-	"\x05names\x18\x01 \x03(\tR\x05names\"!\n" +
+	"\x05names\x18\x01 \x03(\tR\x05names\"'\n" +
+	"\tLabelList\x12\x1a\n" +
+	"\x05names\x18\x01 \x03(\tB\x04\x88\xb5\x18\aR\x05names\"!\n" +
 	"\x0fDeleteIdleQueue\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\"~\n" +
 	"\vDeleteQueue\x12\x12\n" +
@@ -9914,7 +9969,7 @@ func file_fsm_fsmpb_admin_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_fsmpb_admin_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_fsm_fsmpb_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 114)
+var file_fsm_fsmpb_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 115)
 var file_fsm_fsmpb_admin_proto_goTypes = []any{
 	(TaskStatus)(0),                 // 0: fastqueue.fsm.admin.TaskStatus
 	(*RegisterSession)(nil),         // 1: fastqueue.fsm.admin.RegisterSession
@@ -9944,261 +9999,263 @@ var file_fsm_fsmpb_admin_proto_goTypes = []any{
 	(*CreateQueue)(nil),             // 25: fastqueue.fsm.admin.CreateQueue
 	(*UpdateQueue)(nil),             // 26: fastqueue.fsm.admin.UpdateQueue
 	(*TopicList)(nil),               // 27: fastqueue.fsm.admin.TopicList
-	(*DeleteIdleQueue)(nil),         // 28: fastqueue.fsm.admin.DeleteIdleQueue
-	(*DeleteQueue)(nil),             // 29: fastqueue.fsm.admin.DeleteQueue
-	(*PurgeQueue)(nil),              // 30: fastqueue.fsm.admin.PurgeQueue
-	(*CountLosses)(nil),             // 31: fastqueue.fsm.admin.CountLosses
-	(*Losses)(nil),                  // 32: fastqueue.fsm.admin.Losses
-	(*TrimFinished)(nil),            // 33: fastqueue.fsm.admin.TrimFinished
-	(*CreateTask)(nil),              // 34: fastqueue.fsm.admin.CreateTask
-	(*StepTask)(nil),                // 35: fastqueue.fsm.admin.StepTask
-	(*UpdateTask)(nil),              // 36: fastqueue.fsm.admin.UpdateTask
-	(*CancelTask)(nil),              // 37: fastqueue.fsm.admin.CancelTask
-	(*CreateSchedule)(nil),          // 38: fastqueue.fsm.admin.CreateSchedule
-	(*UpdateSchedule)(nil),          // 39: fastqueue.fsm.admin.UpdateSchedule
-	(*DeleteSchedule)(nil),          // 40: fastqueue.fsm.admin.DeleteSchedule
-	(*FireSchedule)(nil),            // 41: fastqueue.fsm.admin.FireSchedule
-	(*PutCustomerSchedule)(nil),     // 42: fastqueue.fsm.admin.PutCustomerSchedule
-	(*DeleteCustomerSchedules)(nil), // 43: fastqueue.fsm.admin.DeleteCustomerSchedules
-	(*FireCustomerSchedules)(nil),   // 44: fastqueue.fsm.admin.FireCustomerSchedules
-	(*Firing)(nil),                  // 45: fastqueue.fsm.admin.Firing
-	(*RegisteredSession)(nil),       // 46: fastqueue.fsm.admin.RegisteredSession
-	(*Query)(nil),                   // 47: fastqueue.fsm.admin.Query
-	(*GetUser)(nil),                 // 48: fastqueue.fsm.admin.GetUser
-	(*CheckLeases)(nil),             // 49: fastqueue.fsm.admin.CheckLeases
-	(*LostLeases)(nil),              // 50: fastqueue.fsm.admin.LostLeases
-	(*ListQueues)(nil),              // 51: fastqueue.fsm.admin.ListQueues
-	(*ListGroups)(nil),              // 52: fastqueue.fsm.admin.ListGroups
-	(*ListSchedules)(nil),           // 53: fastqueue.fsm.admin.ListSchedules
-	(*ListCustomerSchedules)(nil),   // 54: fastqueue.fsm.admin.ListCustomerSchedules
-	(*CheckScheduleName)(nil),       // 55: fastqueue.fsm.admin.CheckScheduleName
-	(*GetQueue)(nil),                // 56: fastqueue.fsm.admin.GetQueue
-	(*GetKeys)(nil),                 // 57: fastqueue.fsm.admin.GetKeys
-	(*CheckBackup)(nil),             // 58: fastqueue.fsm.admin.CheckBackup
-	(*CheckPrincipal)(nil),          // 59: fastqueue.fsm.admin.CheckPrincipal
-	(*Caller)(nil),                  // 60: fastqueue.fsm.admin.Caller
-	(*ListUsers)(nil),               // 61: fastqueue.fsm.admin.ListUsers
-	(*ListAPIKeys)(nil),             // 62: fastqueue.fsm.admin.ListAPIKeys
-	(*ListJoinKeys)(nil),            // 63: fastqueue.fsm.admin.ListJoinKeys
-	(*ListTasks)(nil),               // 64: fastqueue.fsm.admin.ListTasks
-	(*FindAPIKey)(nil),              // 65: fastqueue.fsm.admin.FindAPIKey
-	(*ListAudit)(nil),               // 66: fastqueue.fsm.admin.ListAudit
-	(*PeekMessages)(nil),            // 67: fastqueue.fsm.admin.PeekMessages
-	(*FindJobs)(nil),                // 68: fastqueue.fsm.admin.FindJobs
-	(*FoundJobs)(nil),               // 69: fastqueue.fsm.admin.FoundJobs
-	(*MessageFilter)(nil),           // 70: fastqueue.fsm.admin.MessageFilter
-	(*PeekPosition)(nil),            // 71: fastqueue.fsm.admin.PeekPosition
-	(*QueryResult)(nil),             // 72: fastqueue.fsm.admin.QueryResult
-	(*UserList)(nil),                // 73: fastqueue.fsm.admin.UserList
-	(*APIKeyList)(nil),              // 74: fastqueue.fsm.admin.APIKeyList
-	(*JoinKeyList)(nil),             // 75: fastqueue.fsm.admin.JoinKeyList
-	(*TaskList)(nil),                // 76: fastqueue.fsm.admin.TaskList
-	(*GroupList)(nil),               // 77: fastqueue.fsm.admin.GroupList
-	(*GroupInfo)(nil),               // 78: fastqueue.fsm.admin.GroupInfo
-	(*ScheduleList)(nil),            // 79: fastqueue.fsm.admin.ScheduleList
-	(*Schedule)(nil),                // 80: fastqueue.fsm.admin.Schedule
-	(*AuditList)(nil),               // 81: fastqueue.fsm.admin.AuditList
-	(*PeekResult)(nil),              // 82: fastqueue.fsm.admin.PeekResult
-	(*WaitReason)(nil),              // 83: fastqueue.fsm.admin.WaitReason
-	(*PeekedMessage)(nil),           // 84: fastqueue.fsm.admin.PeekedMessage
-	(*QueueList)(nil),               // 85: fastqueue.fsm.admin.QueueList
-	(*Keys)(nil),                    // 86: fastqueue.fsm.admin.Keys
-	(*QueueInfo)(nil),               // 87: fastqueue.fsm.admin.QueueInfo
-	(*LimiterInfo)(nil),             // 88: fastqueue.fsm.admin.LimiterInfo
-	(*LimiterMember)(nil),           // 89: fastqueue.fsm.admin.LimiterMember
-	(*HungJobs)(nil),                // 90: fastqueue.fsm.admin.HungJobs
-	(*Blocker)(nil),                 // 91: fastqueue.fsm.admin.Blocker
-	(*Subscriber)(nil),              // 92: fastqueue.fsm.admin.Subscriber
-	(*QueueNeeds)(nil),              // 93: fastqueue.fsm.admin.QueueNeeds
-	(*Task)(nil),                    // 94: fastqueue.fsm.admin.Task
-	(*Cluster)(nil),                 // 95: fastqueue.fsm.admin.Cluster
-	(*JoinKey)(nil),                 // 96: fastqueue.fsm.admin.JoinKey
-	(*SigningKey)(nil),              // 97: fastqueue.fsm.admin.SigningKey
-	(*Member)(nil),                  // 98: fastqueue.fsm.admin.Member
-	(*User)(nil),                    // 99: fastqueue.fsm.admin.User
-	(*APIKey)(nil),                  // 100: fastqueue.fsm.admin.APIKey
-	(*Issuer)(nil),                  // 101: fastqueue.fsm.admin.Issuer
-	(*IssuerRule)(nil),              // 102: fastqueue.fsm.admin.IssuerRule
-	(*DeleteIssuer)(nil),            // 103: fastqueue.fsm.admin.DeleteIssuer
-	(*ListIssuers)(nil),             // 104: fastqueue.fsm.admin.ListIssuers
-	(*IssuerList)(nil),              // 105: fastqueue.fsm.admin.IssuerList
-	(*TokenFamily)(nil),             // 106: fastqueue.fsm.admin.TokenFamily
-	(*Rotation)(nil),                // 107: fastqueue.fsm.admin.Rotation
-	(*AuditRecord)(nil),             // 108: fastqueue.fsm.admin.AuditRecord
-	(*Quota)(nil),                   // 109: fastqueue.fsm.admin.Quota
-	(*PutQuota)(nil),                // 110: fastqueue.fsm.admin.PutQuota
-	(*DeleteQuota)(nil),             // 111: fastqueue.fsm.admin.DeleteQuota
-	(*ListQuotas)(nil),              // 112: fastqueue.fsm.admin.ListQuotas
-	(*QuotaInfo)(nil),               // 113: fastqueue.fsm.admin.QuotaInfo
-	(*QuotaList)(nil),               // 114: fastqueue.fsm.admin.QuotaList
-	(*Right)(nil),                   // 115: fastqueue.fsm.Right
-	(*Principal)(nil),               // 116: fastqueue.fsm.Principal
-	(*QueueSettings)(nil),           // 117: fastqueue.fsm.QueueSettings
-	(*Tag)(nil),                     // 118: fastqueue.fsm.Tag
-	(*MessageReturn)(nil),           // 119: fastqueue.fsm.MessageReturn
-	(*Cancel)(nil),                  // 120: fastqueue.fsm.Cancel
-	(*SignalMessage)(nil),           // 121: fastqueue.fsm.SignalMessage
-	(*ListSets)(nil),                // 122: fastqueue.fsm.admin.ListSets
-	(*GetSet)(nil),                  // 123: fastqueue.fsm.admin.GetSet
-	(*Receipt)(nil),                 // 124: fastqueue.fsm.Receipt
-	(MessageState)(0),               // 125: fastqueue.fsm.MessageState
-	(*Attribute)(nil),               // 126: fastqueue.fsm.Attribute
-	(*Error)(nil),                   // 127: fastqueue.fsm.Error
-	(*SetList)(nil),                 // 128: fastqueue.fsm.admin.SetList
-	(*Set)(nil),                     // 129: fastqueue.fsm.admin.Set
-	(*JobPause)(nil),                // 130: fastqueue.fsm.JobPause
-	(*NewMessage)(nil),              // 131: fastqueue.fsm.NewMessage
-	(*OutputChunk)(nil),             // 132: fastqueue.fsm.OutputChunk
-	(*Message)(nil),                 // 133: fastqueue.fsm.Message
-	(*Failure)(nil),                 // 134: fastqueue.fsm.Failure
-	(*Waiting)(nil),                 // 135: fastqueue.fsm.Waiting
-	(*Step)(nil),                    // 136: fastqueue.fsm.Step
-	(*Stop)(nil),                    // 137: fastqueue.fsm.Stop
-	(*Rollback)(nil),                // 138: fastqueue.fsm.Rollback
-	(*QueueTopics)(nil),             // 139: fastqueue.fsm.QueueTopics
-	(*Burst)(nil),                   // 140: fastqueue.fsm.Burst
-	(*Warning)(nil),                 // 141: fastqueue.fsm.Warning
+	(*LabelList)(nil),               // 28: fastqueue.fsm.admin.LabelList
+	(*DeleteIdleQueue)(nil),         // 29: fastqueue.fsm.admin.DeleteIdleQueue
+	(*DeleteQueue)(nil),             // 30: fastqueue.fsm.admin.DeleteQueue
+	(*PurgeQueue)(nil),              // 31: fastqueue.fsm.admin.PurgeQueue
+	(*CountLosses)(nil),             // 32: fastqueue.fsm.admin.CountLosses
+	(*Losses)(nil),                  // 33: fastqueue.fsm.admin.Losses
+	(*TrimFinished)(nil),            // 34: fastqueue.fsm.admin.TrimFinished
+	(*CreateTask)(nil),              // 35: fastqueue.fsm.admin.CreateTask
+	(*StepTask)(nil),                // 36: fastqueue.fsm.admin.StepTask
+	(*UpdateTask)(nil),              // 37: fastqueue.fsm.admin.UpdateTask
+	(*CancelTask)(nil),              // 38: fastqueue.fsm.admin.CancelTask
+	(*CreateSchedule)(nil),          // 39: fastqueue.fsm.admin.CreateSchedule
+	(*UpdateSchedule)(nil),          // 40: fastqueue.fsm.admin.UpdateSchedule
+	(*DeleteSchedule)(nil),          // 41: fastqueue.fsm.admin.DeleteSchedule
+	(*FireSchedule)(nil),            // 42: fastqueue.fsm.admin.FireSchedule
+	(*PutCustomerSchedule)(nil),     // 43: fastqueue.fsm.admin.PutCustomerSchedule
+	(*DeleteCustomerSchedules)(nil), // 44: fastqueue.fsm.admin.DeleteCustomerSchedules
+	(*FireCustomerSchedules)(nil),   // 45: fastqueue.fsm.admin.FireCustomerSchedules
+	(*Firing)(nil),                  // 46: fastqueue.fsm.admin.Firing
+	(*RegisteredSession)(nil),       // 47: fastqueue.fsm.admin.RegisteredSession
+	(*Query)(nil),                   // 48: fastqueue.fsm.admin.Query
+	(*GetUser)(nil),                 // 49: fastqueue.fsm.admin.GetUser
+	(*CheckLeases)(nil),             // 50: fastqueue.fsm.admin.CheckLeases
+	(*LostLeases)(nil),              // 51: fastqueue.fsm.admin.LostLeases
+	(*ListQueues)(nil),              // 52: fastqueue.fsm.admin.ListQueues
+	(*ListGroups)(nil),              // 53: fastqueue.fsm.admin.ListGroups
+	(*ListSchedules)(nil),           // 54: fastqueue.fsm.admin.ListSchedules
+	(*ListCustomerSchedules)(nil),   // 55: fastqueue.fsm.admin.ListCustomerSchedules
+	(*CheckScheduleName)(nil),       // 56: fastqueue.fsm.admin.CheckScheduleName
+	(*GetQueue)(nil),                // 57: fastqueue.fsm.admin.GetQueue
+	(*GetKeys)(nil),                 // 58: fastqueue.fsm.admin.GetKeys
+	(*CheckBackup)(nil),             // 59: fastqueue.fsm.admin.CheckBackup
+	(*CheckPrincipal)(nil),          // 60: fastqueue.fsm.admin.CheckPrincipal
+	(*Caller)(nil),                  // 61: fastqueue.fsm.admin.Caller
+	(*ListUsers)(nil),               // 62: fastqueue.fsm.admin.ListUsers
+	(*ListAPIKeys)(nil),             // 63: fastqueue.fsm.admin.ListAPIKeys
+	(*ListJoinKeys)(nil),            // 64: fastqueue.fsm.admin.ListJoinKeys
+	(*ListTasks)(nil),               // 65: fastqueue.fsm.admin.ListTasks
+	(*FindAPIKey)(nil),              // 66: fastqueue.fsm.admin.FindAPIKey
+	(*ListAudit)(nil),               // 67: fastqueue.fsm.admin.ListAudit
+	(*PeekMessages)(nil),            // 68: fastqueue.fsm.admin.PeekMessages
+	(*FindJobs)(nil),                // 69: fastqueue.fsm.admin.FindJobs
+	(*FoundJobs)(nil),               // 70: fastqueue.fsm.admin.FoundJobs
+	(*MessageFilter)(nil),           // 71: fastqueue.fsm.admin.MessageFilter
+	(*PeekPosition)(nil),            // 72: fastqueue.fsm.admin.PeekPosition
+	(*QueryResult)(nil),             // 73: fastqueue.fsm.admin.QueryResult
+	(*UserList)(nil),                // 74: fastqueue.fsm.admin.UserList
+	(*APIKeyList)(nil),              // 75: fastqueue.fsm.admin.APIKeyList
+	(*JoinKeyList)(nil),             // 76: fastqueue.fsm.admin.JoinKeyList
+	(*TaskList)(nil),                // 77: fastqueue.fsm.admin.TaskList
+	(*GroupList)(nil),               // 78: fastqueue.fsm.admin.GroupList
+	(*GroupInfo)(nil),               // 79: fastqueue.fsm.admin.GroupInfo
+	(*ScheduleList)(nil),            // 80: fastqueue.fsm.admin.ScheduleList
+	(*Schedule)(nil),                // 81: fastqueue.fsm.admin.Schedule
+	(*AuditList)(nil),               // 82: fastqueue.fsm.admin.AuditList
+	(*PeekResult)(nil),              // 83: fastqueue.fsm.admin.PeekResult
+	(*WaitReason)(nil),              // 84: fastqueue.fsm.admin.WaitReason
+	(*PeekedMessage)(nil),           // 85: fastqueue.fsm.admin.PeekedMessage
+	(*QueueList)(nil),               // 86: fastqueue.fsm.admin.QueueList
+	(*Keys)(nil),                    // 87: fastqueue.fsm.admin.Keys
+	(*QueueInfo)(nil),               // 88: fastqueue.fsm.admin.QueueInfo
+	(*LimiterInfo)(nil),             // 89: fastqueue.fsm.admin.LimiterInfo
+	(*LimiterMember)(nil),           // 90: fastqueue.fsm.admin.LimiterMember
+	(*HungJobs)(nil),                // 91: fastqueue.fsm.admin.HungJobs
+	(*Blocker)(nil),                 // 92: fastqueue.fsm.admin.Blocker
+	(*Subscriber)(nil),              // 93: fastqueue.fsm.admin.Subscriber
+	(*QueueNeeds)(nil),              // 94: fastqueue.fsm.admin.QueueNeeds
+	(*Task)(nil),                    // 95: fastqueue.fsm.admin.Task
+	(*Cluster)(nil),                 // 96: fastqueue.fsm.admin.Cluster
+	(*JoinKey)(nil),                 // 97: fastqueue.fsm.admin.JoinKey
+	(*SigningKey)(nil),              // 98: fastqueue.fsm.admin.SigningKey
+	(*Member)(nil),                  // 99: fastqueue.fsm.admin.Member
+	(*User)(nil),                    // 100: fastqueue.fsm.admin.User
+	(*APIKey)(nil),                  // 101: fastqueue.fsm.admin.APIKey
+	(*Issuer)(nil),                  // 102: fastqueue.fsm.admin.Issuer
+	(*IssuerRule)(nil),              // 103: fastqueue.fsm.admin.IssuerRule
+	(*DeleteIssuer)(nil),            // 104: fastqueue.fsm.admin.DeleteIssuer
+	(*ListIssuers)(nil),             // 105: fastqueue.fsm.admin.ListIssuers
+	(*IssuerList)(nil),              // 106: fastqueue.fsm.admin.IssuerList
+	(*TokenFamily)(nil),             // 107: fastqueue.fsm.admin.TokenFamily
+	(*Rotation)(nil),                // 108: fastqueue.fsm.admin.Rotation
+	(*AuditRecord)(nil),             // 109: fastqueue.fsm.admin.AuditRecord
+	(*Quota)(nil),                   // 110: fastqueue.fsm.admin.Quota
+	(*PutQuota)(nil),                // 111: fastqueue.fsm.admin.PutQuota
+	(*DeleteQuota)(nil),             // 112: fastqueue.fsm.admin.DeleteQuota
+	(*ListQuotas)(nil),              // 113: fastqueue.fsm.admin.ListQuotas
+	(*QuotaInfo)(nil),               // 114: fastqueue.fsm.admin.QuotaInfo
+	(*QuotaList)(nil),               // 115: fastqueue.fsm.admin.QuotaList
+	(*Right)(nil),                   // 116: fastqueue.fsm.Right
+	(*Principal)(nil),               // 117: fastqueue.fsm.Principal
+	(*QueueSettings)(nil),           // 118: fastqueue.fsm.QueueSettings
+	(*Tag)(nil),                     // 119: fastqueue.fsm.Tag
+	(*MessageReturn)(nil),           // 120: fastqueue.fsm.MessageReturn
+	(*Cancel)(nil),                  // 121: fastqueue.fsm.Cancel
+	(*SignalMessage)(nil),           // 122: fastqueue.fsm.SignalMessage
+	(*ListSets)(nil),                // 123: fastqueue.fsm.admin.ListSets
+	(*GetSet)(nil),                  // 124: fastqueue.fsm.admin.GetSet
+	(*Receipt)(nil),                 // 125: fastqueue.fsm.Receipt
+	(MessageState)(0),               // 126: fastqueue.fsm.MessageState
+	(*Attribute)(nil),               // 127: fastqueue.fsm.Attribute
+	(*Error)(nil),                   // 128: fastqueue.fsm.Error
+	(*SetList)(nil),                 // 129: fastqueue.fsm.admin.SetList
+	(*Set)(nil),                     // 130: fastqueue.fsm.admin.Set
+	(*JobPause)(nil),                // 131: fastqueue.fsm.JobPause
+	(*NewMessage)(nil),              // 132: fastqueue.fsm.NewMessage
+	(*OutputChunk)(nil),             // 133: fastqueue.fsm.OutputChunk
+	(*Message)(nil),                 // 134: fastqueue.fsm.Message
+	(*Failure)(nil),                 // 135: fastqueue.fsm.Failure
+	(*Waiting)(nil),                 // 136: fastqueue.fsm.Waiting
+	(*Step)(nil),                    // 137: fastqueue.fsm.Step
+	(*Stop)(nil),                    // 138: fastqueue.fsm.Stop
+	(*Rollback)(nil),                // 139: fastqueue.fsm.Rollback
+	(*QueueTopics)(nil),             // 140: fastqueue.fsm.QueueTopics
+	(*Burst)(nil),                   // 141: fastqueue.fsm.Burst
+	(*Warning)(nil),                 // 142: fastqueue.fsm.Warning
 }
 var file_fsm_fsmpb_admin_proto_depIdxs = []int32{
-	95,  // 0: fastqueue.fsm.admin.InitCluster.cluster:type_name -> fastqueue.fsm.admin.Cluster
-	86,  // 1: fastqueue.fsm.admin.InitCluster.keys:type_name -> fastqueue.fsm.admin.Keys
-	98,  // 2: fastqueue.fsm.admin.InitCluster.member:type_name -> fastqueue.fsm.admin.Member
-	98,  // 3: fastqueue.fsm.admin.PutMember.member:type_name -> fastqueue.fsm.admin.Member
-	115, // 4: fastqueue.fsm.admin.Authorize.right:type_name -> fastqueue.fsm.Right
-	96,  // 5: fastqueue.fsm.admin.PutJoinKey.join_key:type_name -> fastqueue.fsm.admin.JoinKey
-	97,  // 6: fastqueue.fsm.admin.RotateKeys.signing_key:type_name -> fastqueue.fsm.admin.SigningKey
-	96,  // 7: fastqueue.fsm.admin.RotateKeys.join_key:type_name -> fastqueue.fsm.admin.JoinKey
-	115, // 8: fastqueue.fsm.admin.RegisterUser.can:type_name -> fastqueue.fsm.Right
-	116, // 9: fastqueue.fsm.admin.Login.user:type_name -> fastqueue.fsm.Principal
-	116, // 10: fastqueue.fsm.admin.ChangePassword.user:type_name -> fastqueue.fsm.Principal
-	116, // 11: fastqueue.fsm.admin.DeleteUser.user:type_name -> fastqueue.fsm.Principal
-	115, // 12: fastqueue.fsm.admin.SetRights.can:type_name -> fastqueue.fsm.Right
-	115, // 13: fastqueue.fsm.admin.CreateAPIKey.can:type_name -> fastqueue.fsm.Right
-	115, // 14: fastqueue.fsm.admin.UpdateAPIKey.can:type_name -> fastqueue.fsm.Right
-	117, // 15: fastqueue.fsm.admin.CreateQueue.settings:type_name -> fastqueue.fsm.QueueSettings
-	118, // 16: fastqueue.fsm.admin.UpdateQueue.tags:type_name -> fastqueue.fsm.Tag
-	118, // 17: fastqueue.fsm.admin.UpdateQueue.sqs_attributes:type_name -> fastqueue.fsm.Tag
+	96,  // 0: fastqueue.fsm.admin.InitCluster.cluster:type_name -> fastqueue.fsm.admin.Cluster
+	87,  // 1: fastqueue.fsm.admin.InitCluster.keys:type_name -> fastqueue.fsm.admin.Keys
+	99,  // 2: fastqueue.fsm.admin.InitCluster.member:type_name -> fastqueue.fsm.admin.Member
+	99,  // 3: fastqueue.fsm.admin.PutMember.member:type_name -> fastqueue.fsm.admin.Member
+	116, // 4: fastqueue.fsm.admin.Authorize.right:type_name -> fastqueue.fsm.Right
+	97,  // 5: fastqueue.fsm.admin.PutJoinKey.join_key:type_name -> fastqueue.fsm.admin.JoinKey
+	98,  // 6: fastqueue.fsm.admin.RotateKeys.signing_key:type_name -> fastqueue.fsm.admin.SigningKey
+	97,  // 7: fastqueue.fsm.admin.RotateKeys.join_key:type_name -> fastqueue.fsm.admin.JoinKey
+	116, // 8: fastqueue.fsm.admin.RegisterUser.can:type_name -> fastqueue.fsm.Right
+	117, // 9: fastqueue.fsm.admin.Login.user:type_name -> fastqueue.fsm.Principal
+	117, // 10: fastqueue.fsm.admin.ChangePassword.user:type_name -> fastqueue.fsm.Principal
+	117, // 11: fastqueue.fsm.admin.DeleteUser.user:type_name -> fastqueue.fsm.Principal
+	116, // 12: fastqueue.fsm.admin.SetRights.can:type_name -> fastqueue.fsm.Right
+	116, // 13: fastqueue.fsm.admin.CreateAPIKey.can:type_name -> fastqueue.fsm.Right
+	116, // 14: fastqueue.fsm.admin.UpdateAPIKey.can:type_name -> fastqueue.fsm.Right
+	118, // 15: fastqueue.fsm.admin.CreateQueue.settings:type_name -> fastqueue.fsm.QueueSettings
+	119, // 16: fastqueue.fsm.admin.UpdateQueue.tags:type_name -> fastqueue.fsm.Tag
+	119, // 17: fastqueue.fsm.admin.UpdateQueue.sqs_attributes:type_name -> fastqueue.fsm.Tag
 	27,  // 18: fastqueue.fsm.admin.UpdateQueue.topics:type_name -> fastqueue.fsm.admin.TopicList
-	70,  // 19: fastqueue.fsm.admin.CreateTask.filter:type_name -> fastqueue.fsm.admin.MessageFilter
-	119, // 20: fastqueue.fsm.admin.CreateTask.return:type_name -> fastqueue.fsm.MessageReturn
-	120, // 21: fastqueue.fsm.admin.CreateTask.cancel:type_name -> fastqueue.fsm.Cancel
-	121, // 22: fastqueue.fsm.admin.CreateTask.stop:type_name -> fastqueue.fsm.SignalMessage
-	80,  // 23: fastqueue.fsm.admin.CreateSchedule.schedule:type_name -> fastqueue.fsm.admin.Schedule
-	80,  // 24: fastqueue.fsm.admin.UpdateSchedule.schedule:type_name -> fastqueue.fsm.admin.Schedule
-	80,  // 25: fastqueue.fsm.admin.PutCustomerSchedule.schedule:type_name -> fastqueue.fsm.admin.Schedule
-	45,  // 26: fastqueue.fsm.admin.FireCustomerSchedules.firings:type_name -> fastqueue.fsm.admin.Firing
-	116, // 27: fastqueue.fsm.admin.Query.principal:type_name -> fastqueue.fsm.Principal
-	48,  // 28: fastqueue.fsm.admin.Query.get_user:type_name -> fastqueue.fsm.admin.GetUser
-	51,  // 29: fastqueue.fsm.admin.Query.list_queues:type_name -> fastqueue.fsm.admin.ListQueues
-	57,  // 30: fastqueue.fsm.admin.Query.get_keys:type_name -> fastqueue.fsm.admin.GetKeys
-	59,  // 31: fastqueue.fsm.admin.Query.check_principal:type_name -> fastqueue.fsm.admin.CheckPrincipal
-	56,  // 32: fastqueue.fsm.admin.Query.get_queue:type_name -> fastqueue.fsm.admin.GetQueue
-	61,  // 33: fastqueue.fsm.admin.Query.list_users:type_name -> fastqueue.fsm.admin.ListUsers
-	62,  // 34: fastqueue.fsm.admin.Query.list_api_keys:type_name -> fastqueue.fsm.admin.ListAPIKeys
-	63,  // 35: fastqueue.fsm.admin.Query.list_join_keys:type_name -> fastqueue.fsm.admin.ListJoinKeys
-	67,  // 36: fastqueue.fsm.admin.Query.peek_messages:type_name -> fastqueue.fsm.admin.PeekMessages
-	64,  // 37: fastqueue.fsm.admin.Query.list_tasks:type_name -> fastqueue.fsm.admin.ListTasks
-	58,  // 38: fastqueue.fsm.admin.Query.check_backup:type_name -> fastqueue.fsm.admin.CheckBackup
-	66,  // 39: fastqueue.fsm.admin.Query.list_audit:type_name -> fastqueue.fsm.admin.ListAudit
-	52,  // 40: fastqueue.fsm.admin.Query.list_groups:type_name -> fastqueue.fsm.admin.ListGroups
-	53,  // 41: fastqueue.fsm.admin.Query.list_schedules:type_name -> fastqueue.fsm.admin.ListSchedules
-	65,  // 42: fastqueue.fsm.admin.Query.find_api_key:type_name -> fastqueue.fsm.admin.FindAPIKey
-	49,  // 43: fastqueue.fsm.admin.Query.check_leases:type_name -> fastqueue.fsm.admin.CheckLeases
-	122, // 44: fastqueue.fsm.admin.Query.list_sets:type_name -> fastqueue.fsm.admin.ListSets
-	123, // 45: fastqueue.fsm.admin.Query.get_set:type_name -> fastqueue.fsm.admin.GetSet
-	104, // 46: fastqueue.fsm.admin.Query.list_issuers:type_name -> fastqueue.fsm.admin.ListIssuers
-	55,  // 47: fastqueue.fsm.admin.Query.check_schedule_name:type_name -> fastqueue.fsm.admin.CheckScheduleName
-	68,  // 48: fastqueue.fsm.admin.Query.find_jobs:type_name -> fastqueue.fsm.admin.FindJobs
-	112, // 49: fastqueue.fsm.admin.Query.list_quotas:type_name -> fastqueue.fsm.admin.ListQuotas
-	54,  // 50: fastqueue.fsm.admin.Query.list_customer_schedules:type_name -> fastqueue.fsm.admin.ListCustomerSchedules
-	31,  // 51: fastqueue.fsm.admin.Query.count_losses:type_name -> fastqueue.fsm.admin.CountLosses
-	124, // 52: fastqueue.fsm.admin.CheckLeases.receipts:type_name -> fastqueue.fsm.Receipt
-	118, // 53: fastqueue.fsm.admin.ListQueues.tag:type_name -> fastqueue.fsm.Tag
-	115, // 54: fastqueue.fsm.admin.CheckPrincipal.right:type_name -> fastqueue.fsm.Right
-	115, // 55: fastqueue.fsm.admin.Caller.can:type_name -> fastqueue.fsm.Right
-	70,  // 56: fastqueue.fsm.admin.PeekMessages.filter:type_name -> fastqueue.fsm.admin.MessageFilter
-	71,  // 57: fastqueue.fsm.admin.PeekMessages.after:type_name -> fastqueue.fsm.admin.PeekPosition
-	84,  // 58: fastqueue.fsm.admin.FoundJobs.jobs:type_name -> fastqueue.fsm.admin.PeekedMessage
-	125, // 59: fastqueue.fsm.admin.MessageFilter.state:type_name -> fastqueue.fsm.MessageState
-	126, // 60: fastqueue.fsm.admin.MessageFilter.attributes:type_name -> fastqueue.fsm.Attribute
-	125, // 61: fastqueue.fsm.admin.PeekPosition.state:type_name -> fastqueue.fsm.MessageState
-	127, // 62: fastqueue.fsm.admin.QueryResult.error:type_name -> fastqueue.fsm.Error
-	99,  // 63: fastqueue.fsm.admin.QueryResult.user:type_name -> fastqueue.fsm.admin.User
-	85,  // 64: fastqueue.fsm.admin.QueryResult.queues:type_name -> fastqueue.fsm.admin.QueueList
-	86,  // 65: fastqueue.fsm.admin.QueryResult.keys:type_name -> fastqueue.fsm.admin.Keys
-	87,  // 66: fastqueue.fsm.admin.QueryResult.queue:type_name -> fastqueue.fsm.admin.QueueInfo
-	73,  // 67: fastqueue.fsm.admin.QueryResult.users:type_name -> fastqueue.fsm.admin.UserList
-	74,  // 68: fastqueue.fsm.admin.QueryResult.api_keys:type_name -> fastqueue.fsm.admin.APIKeyList
-	75,  // 69: fastqueue.fsm.admin.QueryResult.join_keys:type_name -> fastqueue.fsm.admin.JoinKeyList
-	82,  // 70: fastqueue.fsm.admin.QueryResult.peek:type_name -> fastqueue.fsm.admin.PeekResult
-	76,  // 71: fastqueue.fsm.admin.QueryResult.tasks:type_name -> fastqueue.fsm.admin.TaskList
-	60,  // 72: fastqueue.fsm.admin.QueryResult.caller:type_name -> fastqueue.fsm.admin.Caller
-	81,  // 73: fastqueue.fsm.admin.QueryResult.audit:type_name -> fastqueue.fsm.admin.AuditList
-	77,  // 74: fastqueue.fsm.admin.QueryResult.groups:type_name -> fastqueue.fsm.admin.GroupList
-	79,  // 75: fastqueue.fsm.admin.QueryResult.schedules:type_name -> fastqueue.fsm.admin.ScheduleList
-	100, // 76: fastqueue.fsm.admin.QueryResult.api_key:type_name -> fastqueue.fsm.admin.APIKey
-	50,  // 77: fastqueue.fsm.admin.QueryResult.lost_leases:type_name -> fastqueue.fsm.admin.LostLeases
-	128, // 78: fastqueue.fsm.admin.QueryResult.sets:type_name -> fastqueue.fsm.admin.SetList
-	129, // 79: fastqueue.fsm.admin.QueryResult.set:type_name -> fastqueue.fsm.admin.Set
-	105, // 80: fastqueue.fsm.admin.QueryResult.issuers:type_name -> fastqueue.fsm.admin.IssuerList
-	69,  // 81: fastqueue.fsm.admin.QueryResult.found:type_name -> fastqueue.fsm.admin.FoundJobs
-	114, // 82: fastqueue.fsm.admin.QueryResult.quotas:type_name -> fastqueue.fsm.admin.QuotaList
-	32,  // 83: fastqueue.fsm.admin.QueryResult.losses:type_name -> fastqueue.fsm.admin.Losses
-	99,  // 84: fastqueue.fsm.admin.UserList.users:type_name -> fastqueue.fsm.admin.User
-	100, // 85: fastqueue.fsm.admin.APIKeyList.api_keys:type_name -> fastqueue.fsm.admin.APIKey
-	96,  // 86: fastqueue.fsm.admin.JoinKeyList.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
-	94,  // 87: fastqueue.fsm.admin.TaskList.tasks:type_name -> fastqueue.fsm.admin.Task
-	78,  // 88: fastqueue.fsm.admin.GroupList.groups:type_name -> fastqueue.fsm.admin.GroupInfo
-	130, // 89: fastqueue.fsm.admin.GroupInfo.pause:type_name -> fastqueue.fsm.JobPause
-	80,  // 90: fastqueue.fsm.admin.ScheduleList.schedules:type_name -> fastqueue.fsm.admin.Schedule
-	131, // 91: fastqueue.fsm.admin.Schedule.message:type_name -> fastqueue.fsm.NewMessage
-	108, // 92: fastqueue.fsm.admin.AuditList.records:type_name -> fastqueue.fsm.admin.AuditRecord
-	84,  // 93: fastqueue.fsm.admin.PeekResult.messages:type_name -> fastqueue.fsm.admin.PeekedMessage
-	71,  // 94: fastqueue.fsm.admin.PeekResult.next:type_name -> fastqueue.fsm.admin.PeekPosition
-	83,  // 95: fastqueue.fsm.admin.PeekResult.why:type_name -> fastqueue.fsm.admin.WaitReason
-	132, // 96: fastqueue.fsm.admin.PeekResult.output:type_name -> fastqueue.fsm.OutputChunk
-	125, // 97: fastqueue.fsm.admin.WaitReason.job_state:type_name -> fastqueue.fsm.MessageState
-	87,  // 98: fastqueue.fsm.admin.WaitReason.queue:type_name -> fastqueue.fsm.admin.QueueInfo
-	133, // 99: fastqueue.fsm.admin.PeekedMessage.message:type_name -> fastqueue.fsm.Message
-	125, // 100: fastqueue.fsm.admin.PeekedMessage.state:type_name -> fastqueue.fsm.MessageState
-	134, // 101: fastqueue.fsm.admin.PeekedMessage.failures:type_name -> fastqueue.fsm.Failure
-	135, // 102: fastqueue.fsm.admin.PeekedMessage.waiting:type_name -> fastqueue.fsm.Waiting
-	136, // 103: fastqueue.fsm.admin.PeekedMessage.steps:type_name -> fastqueue.fsm.Step
-	137, // 104: fastqueue.fsm.admin.PeekedMessage.stop:type_name -> fastqueue.fsm.Stop
-	138, // 105: fastqueue.fsm.admin.PeekedMessage.rollback:type_name -> fastqueue.fsm.Rollback
-	87,  // 106: fastqueue.fsm.admin.QueueList.queues:type_name -> fastqueue.fsm.admin.QueueInfo
-	97,  // 107: fastqueue.fsm.admin.Keys.signing_keys:type_name -> fastqueue.fsm.admin.SigningKey
-	96,  // 108: fastqueue.fsm.admin.Keys.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
-	117, // 109: fastqueue.fsm.admin.QueueInfo.settings:type_name -> fastqueue.fsm.QueueSettings
-	93,  // 110: fastqueue.fsm.admin.QueueInfo.needed_by:type_name -> fastqueue.fsm.admin.QueueNeeds
-	139, // 111: fastqueue.fsm.admin.QueueInfo.topics:type_name -> fastqueue.fsm.QueueTopics
-	92,  // 112: fastqueue.fsm.admin.QueueInfo.subscribers:type_name -> fastqueue.fsm.admin.Subscriber
-	91,  // 113: fastqueue.fsm.admin.QueueInfo.blocked_by:type_name -> fastqueue.fsm.admin.Blocker
-	130, // 114: fastqueue.fsm.admin.QueueInfo.pause:type_name -> fastqueue.fsm.JobPause
-	90,  // 115: fastqueue.fsm.admin.QueueInfo.hung:type_name -> fastqueue.fsm.admin.HungJobs
-	88,  // 116: fastqueue.fsm.admin.QueueInfo.limiter:type_name -> fastqueue.fsm.admin.LimiterInfo
-	89,  // 117: fastqueue.fsm.admin.LimiterInfo.members:type_name -> fastqueue.fsm.admin.LimiterMember
-	0,   // 118: fastqueue.fsm.admin.Task.status:type_name -> fastqueue.fsm.admin.TaskStatus
-	34,  // 119: fastqueue.fsm.admin.Task.create:type_name -> fastqueue.fsm.admin.CreateTask
-	140, // 120: fastqueue.fsm.admin.Task.recent:type_name -> fastqueue.fsm.Burst
-	127, // 121: fastqueue.fsm.admin.Task.error:type_name -> fastqueue.fsm.Error
-	127, // 122: fastqueue.fsm.admin.Task.cannot_move_steps:type_name -> fastqueue.fsm.Error
-	141, // 123: fastqueue.fsm.admin.Task.warning:type_name -> fastqueue.fsm.Warning
-	115, // 124: fastqueue.fsm.admin.Task.can:type_name -> fastqueue.fsm.Right
-	115, // 125: fastqueue.fsm.admin.User.can:type_name -> fastqueue.fsm.Right
-	106, // 126: fastqueue.fsm.admin.User.logins:type_name -> fastqueue.fsm.admin.TokenFamily
-	115, // 127: fastqueue.fsm.admin.APIKey.can:type_name -> fastqueue.fsm.Right
-	102, // 128: fastqueue.fsm.admin.Issuer.rules:type_name -> fastqueue.fsm.admin.IssuerRule
-	118, // 129: fastqueue.fsm.admin.IssuerRule.claims:type_name -> fastqueue.fsm.Tag
-	115, // 130: fastqueue.fsm.admin.IssuerRule.can:type_name -> fastqueue.fsm.Right
-	101, // 131: fastqueue.fsm.admin.IssuerList.issuers:type_name -> fastqueue.fsm.admin.Issuer
-	107, // 132: fastqueue.fsm.admin.TokenFamily.recent:type_name -> fastqueue.fsm.admin.Rotation
-	113, // 133: fastqueue.fsm.admin.QuotaList.quotas:type_name -> fastqueue.fsm.admin.QuotaInfo
-	134, // [134:134] is the sub-list for method output_type
-	134, // [134:134] is the sub-list for method input_type
-	134, // [134:134] is the sub-list for extension type_name
-	134, // [134:134] is the sub-list for extension extendee
-	0,   // [0:134] is the sub-list for field type_name
+	28,  // 19: fastqueue.fsm.admin.UpdateQueue.labels:type_name -> fastqueue.fsm.admin.LabelList
+	71,  // 20: fastqueue.fsm.admin.CreateTask.filter:type_name -> fastqueue.fsm.admin.MessageFilter
+	120, // 21: fastqueue.fsm.admin.CreateTask.return:type_name -> fastqueue.fsm.MessageReturn
+	121, // 22: fastqueue.fsm.admin.CreateTask.cancel:type_name -> fastqueue.fsm.Cancel
+	122, // 23: fastqueue.fsm.admin.CreateTask.stop:type_name -> fastqueue.fsm.SignalMessage
+	81,  // 24: fastqueue.fsm.admin.CreateSchedule.schedule:type_name -> fastqueue.fsm.admin.Schedule
+	81,  // 25: fastqueue.fsm.admin.UpdateSchedule.schedule:type_name -> fastqueue.fsm.admin.Schedule
+	81,  // 26: fastqueue.fsm.admin.PutCustomerSchedule.schedule:type_name -> fastqueue.fsm.admin.Schedule
+	46,  // 27: fastqueue.fsm.admin.FireCustomerSchedules.firings:type_name -> fastqueue.fsm.admin.Firing
+	117, // 28: fastqueue.fsm.admin.Query.principal:type_name -> fastqueue.fsm.Principal
+	49,  // 29: fastqueue.fsm.admin.Query.get_user:type_name -> fastqueue.fsm.admin.GetUser
+	52,  // 30: fastqueue.fsm.admin.Query.list_queues:type_name -> fastqueue.fsm.admin.ListQueues
+	58,  // 31: fastqueue.fsm.admin.Query.get_keys:type_name -> fastqueue.fsm.admin.GetKeys
+	60,  // 32: fastqueue.fsm.admin.Query.check_principal:type_name -> fastqueue.fsm.admin.CheckPrincipal
+	57,  // 33: fastqueue.fsm.admin.Query.get_queue:type_name -> fastqueue.fsm.admin.GetQueue
+	62,  // 34: fastqueue.fsm.admin.Query.list_users:type_name -> fastqueue.fsm.admin.ListUsers
+	63,  // 35: fastqueue.fsm.admin.Query.list_api_keys:type_name -> fastqueue.fsm.admin.ListAPIKeys
+	64,  // 36: fastqueue.fsm.admin.Query.list_join_keys:type_name -> fastqueue.fsm.admin.ListJoinKeys
+	68,  // 37: fastqueue.fsm.admin.Query.peek_messages:type_name -> fastqueue.fsm.admin.PeekMessages
+	65,  // 38: fastqueue.fsm.admin.Query.list_tasks:type_name -> fastqueue.fsm.admin.ListTasks
+	59,  // 39: fastqueue.fsm.admin.Query.check_backup:type_name -> fastqueue.fsm.admin.CheckBackup
+	67,  // 40: fastqueue.fsm.admin.Query.list_audit:type_name -> fastqueue.fsm.admin.ListAudit
+	53,  // 41: fastqueue.fsm.admin.Query.list_groups:type_name -> fastqueue.fsm.admin.ListGroups
+	54,  // 42: fastqueue.fsm.admin.Query.list_schedules:type_name -> fastqueue.fsm.admin.ListSchedules
+	66,  // 43: fastqueue.fsm.admin.Query.find_api_key:type_name -> fastqueue.fsm.admin.FindAPIKey
+	50,  // 44: fastqueue.fsm.admin.Query.check_leases:type_name -> fastqueue.fsm.admin.CheckLeases
+	123, // 45: fastqueue.fsm.admin.Query.list_sets:type_name -> fastqueue.fsm.admin.ListSets
+	124, // 46: fastqueue.fsm.admin.Query.get_set:type_name -> fastqueue.fsm.admin.GetSet
+	105, // 47: fastqueue.fsm.admin.Query.list_issuers:type_name -> fastqueue.fsm.admin.ListIssuers
+	56,  // 48: fastqueue.fsm.admin.Query.check_schedule_name:type_name -> fastqueue.fsm.admin.CheckScheduleName
+	69,  // 49: fastqueue.fsm.admin.Query.find_jobs:type_name -> fastqueue.fsm.admin.FindJobs
+	113, // 50: fastqueue.fsm.admin.Query.list_quotas:type_name -> fastqueue.fsm.admin.ListQuotas
+	55,  // 51: fastqueue.fsm.admin.Query.list_customer_schedules:type_name -> fastqueue.fsm.admin.ListCustomerSchedules
+	32,  // 52: fastqueue.fsm.admin.Query.count_losses:type_name -> fastqueue.fsm.admin.CountLosses
+	125, // 53: fastqueue.fsm.admin.CheckLeases.receipts:type_name -> fastqueue.fsm.Receipt
+	119, // 54: fastqueue.fsm.admin.ListQueues.tag:type_name -> fastqueue.fsm.Tag
+	116, // 55: fastqueue.fsm.admin.CheckPrincipal.right:type_name -> fastqueue.fsm.Right
+	116, // 56: fastqueue.fsm.admin.Caller.can:type_name -> fastqueue.fsm.Right
+	71,  // 57: fastqueue.fsm.admin.PeekMessages.filter:type_name -> fastqueue.fsm.admin.MessageFilter
+	72,  // 58: fastqueue.fsm.admin.PeekMessages.after:type_name -> fastqueue.fsm.admin.PeekPosition
+	85,  // 59: fastqueue.fsm.admin.FoundJobs.jobs:type_name -> fastqueue.fsm.admin.PeekedMessage
+	126, // 60: fastqueue.fsm.admin.MessageFilter.state:type_name -> fastqueue.fsm.MessageState
+	127, // 61: fastqueue.fsm.admin.MessageFilter.attributes:type_name -> fastqueue.fsm.Attribute
+	126, // 62: fastqueue.fsm.admin.PeekPosition.state:type_name -> fastqueue.fsm.MessageState
+	128, // 63: fastqueue.fsm.admin.QueryResult.error:type_name -> fastqueue.fsm.Error
+	100, // 64: fastqueue.fsm.admin.QueryResult.user:type_name -> fastqueue.fsm.admin.User
+	86,  // 65: fastqueue.fsm.admin.QueryResult.queues:type_name -> fastqueue.fsm.admin.QueueList
+	87,  // 66: fastqueue.fsm.admin.QueryResult.keys:type_name -> fastqueue.fsm.admin.Keys
+	88,  // 67: fastqueue.fsm.admin.QueryResult.queue:type_name -> fastqueue.fsm.admin.QueueInfo
+	74,  // 68: fastqueue.fsm.admin.QueryResult.users:type_name -> fastqueue.fsm.admin.UserList
+	75,  // 69: fastqueue.fsm.admin.QueryResult.api_keys:type_name -> fastqueue.fsm.admin.APIKeyList
+	76,  // 70: fastqueue.fsm.admin.QueryResult.join_keys:type_name -> fastqueue.fsm.admin.JoinKeyList
+	83,  // 71: fastqueue.fsm.admin.QueryResult.peek:type_name -> fastqueue.fsm.admin.PeekResult
+	77,  // 72: fastqueue.fsm.admin.QueryResult.tasks:type_name -> fastqueue.fsm.admin.TaskList
+	61,  // 73: fastqueue.fsm.admin.QueryResult.caller:type_name -> fastqueue.fsm.admin.Caller
+	82,  // 74: fastqueue.fsm.admin.QueryResult.audit:type_name -> fastqueue.fsm.admin.AuditList
+	78,  // 75: fastqueue.fsm.admin.QueryResult.groups:type_name -> fastqueue.fsm.admin.GroupList
+	80,  // 76: fastqueue.fsm.admin.QueryResult.schedules:type_name -> fastqueue.fsm.admin.ScheduleList
+	101, // 77: fastqueue.fsm.admin.QueryResult.api_key:type_name -> fastqueue.fsm.admin.APIKey
+	51,  // 78: fastqueue.fsm.admin.QueryResult.lost_leases:type_name -> fastqueue.fsm.admin.LostLeases
+	129, // 79: fastqueue.fsm.admin.QueryResult.sets:type_name -> fastqueue.fsm.admin.SetList
+	130, // 80: fastqueue.fsm.admin.QueryResult.set:type_name -> fastqueue.fsm.admin.Set
+	106, // 81: fastqueue.fsm.admin.QueryResult.issuers:type_name -> fastqueue.fsm.admin.IssuerList
+	70,  // 82: fastqueue.fsm.admin.QueryResult.found:type_name -> fastqueue.fsm.admin.FoundJobs
+	115, // 83: fastqueue.fsm.admin.QueryResult.quotas:type_name -> fastqueue.fsm.admin.QuotaList
+	33,  // 84: fastqueue.fsm.admin.QueryResult.losses:type_name -> fastqueue.fsm.admin.Losses
+	100, // 85: fastqueue.fsm.admin.UserList.users:type_name -> fastqueue.fsm.admin.User
+	101, // 86: fastqueue.fsm.admin.APIKeyList.api_keys:type_name -> fastqueue.fsm.admin.APIKey
+	97,  // 87: fastqueue.fsm.admin.JoinKeyList.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
+	95,  // 88: fastqueue.fsm.admin.TaskList.tasks:type_name -> fastqueue.fsm.admin.Task
+	79,  // 89: fastqueue.fsm.admin.GroupList.groups:type_name -> fastqueue.fsm.admin.GroupInfo
+	131, // 90: fastqueue.fsm.admin.GroupInfo.pause:type_name -> fastqueue.fsm.JobPause
+	81,  // 91: fastqueue.fsm.admin.ScheduleList.schedules:type_name -> fastqueue.fsm.admin.Schedule
+	132, // 92: fastqueue.fsm.admin.Schedule.message:type_name -> fastqueue.fsm.NewMessage
+	109, // 93: fastqueue.fsm.admin.AuditList.records:type_name -> fastqueue.fsm.admin.AuditRecord
+	85,  // 94: fastqueue.fsm.admin.PeekResult.messages:type_name -> fastqueue.fsm.admin.PeekedMessage
+	72,  // 95: fastqueue.fsm.admin.PeekResult.next:type_name -> fastqueue.fsm.admin.PeekPosition
+	84,  // 96: fastqueue.fsm.admin.PeekResult.why:type_name -> fastqueue.fsm.admin.WaitReason
+	133, // 97: fastqueue.fsm.admin.PeekResult.output:type_name -> fastqueue.fsm.OutputChunk
+	126, // 98: fastqueue.fsm.admin.WaitReason.job_state:type_name -> fastqueue.fsm.MessageState
+	88,  // 99: fastqueue.fsm.admin.WaitReason.queue:type_name -> fastqueue.fsm.admin.QueueInfo
+	134, // 100: fastqueue.fsm.admin.PeekedMessage.message:type_name -> fastqueue.fsm.Message
+	126, // 101: fastqueue.fsm.admin.PeekedMessage.state:type_name -> fastqueue.fsm.MessageState
+	135, // 102: fastqueue.fsm.admin.PeekedMessage.failures:type_name -> fastqueue.fsm.Failure
+	136, // 103: fastqueue.fsm.admin.PeekedMessage.waiting:type_name -> fastqueue.fsm.Waiting
+	137, // 104: fastqueue.fsm.admin.PeekedMessage.steps:type_name -> fastqueue.fsm.Step
+	138, // 105: fastqueue.fsm.admin.PeekedMessage.stop:type_name -> fastqueue.fsm.Stop
+	139, // 106: fastqueue.fsm.admin.PeekedMessage.rollback:type_name -> fastqueue.fsm.Rollback
+	88,  // 107: fastqueue.fsm.admin.QueueList.queues:type_name -> fastqueue.fsm.admin.QueueInfo
+	98,  // 108: fastqueue.fsm.admin.Keys.signing_keys:type_name -> fastqueue.fsm.admin.SigningKey
+	97,  // 109: fastqueue.fsm.admin.Keys.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
+	118, // 110: fastqueue.fsm.admin.QueueInfo.settings:type_name -> fastqueue.fsm.QueueSettings
+	94,  // 111: fastqueue.fsm.admin.QueueInfo.needed_by:type_name -> fastqueue.fsm.admin.QueueNeeds
+	140, // 112: fastqueue.fsm.admin.QueueInfo.topics:type_name -> fastqueue.fsm.QueueTopics
+	93,  // 113: fastqueue.fsm.admin.QueueInfo.subscribers:type_name -> fastqueue.fsm.admin.Subscriber
+	92,  // 114: fastqueue.fsm.admin.QueueInfo.blocked_by:type_name -> fastqueue.fsm.admin.Blocker
+	131, // 115: fastqueue.fsm.admin.QueueInfo.pause:type_name -> fastqueue.fsm.JobPause
+	91,  // 116: fastqueue.fsm.admin.QueueInfo.hung:type_name -> fastqueue.fsm.admin.HungJobs
+	89,  // 117: fastqueue.fsm.admin.QueueInfo.limiter:type_name -> fastqueue.fsm.admin.LimiterInfo
+	90,  // 118: fastqueue.fsm.admin.LimiterInfo.members:type_name -> fastqueue.fsm.admin.LimiterMember
+	0,   // 119: fastqueue.fsm.admin.Task.status:type_name -> fastqueue.fsm.admin.TaskStatus
+	35,  // 120: fastqueue.fsm.admin.Task.create:type_name -> fastqueue.fsm.admin.CreateTask
+	141, // 121: fastqueue.fsm.admin.Task.recent:type_name -> fastqueue.fsm.Burst
+	128, // 122: fastqueue.fsm.admin.Task.error:type_name -> fastqueue.fsm.Error
+	128, // 123: fastqueue.fsm.admin.Task.cannot_move_steps:type_name -> fastqueue.fsm.Error
+	142, // 124: fastqueue.fsm.admin.Task.warning:type_name -> fastqueue.fsm.Warning
+	116, // 125: fastqueue.fsm.admin.Task.can:type_name -> fastqueue.fsm.Right
+	116, // 126: fastqueue.fsm.admin.User.can:type_name -> fastqueue.fsm.Right
+	107, // 127: fastqueue.fsm.admin.User.logins:type_name -> fastqueue.fsm.admin.TokenFamily
+	116, // 128: fastqueue.fsm.admin.APIKey.can:type_name -> fastqueue.fsm.Right
+	103, // 129: fastqueue.fsm.admin.Issuer.rules:type_name -> fastqueue.fsm.admin.IssuerRule
+	119, // 130: fastqueue.fsm.admin.IssuerRule.claims:type_name -> fastqueue.fsm.Tag
+	116, // 131: fastqueue.fsm.admin.IssuerRule.can:type_name -> fastqueue.fsm.Right
+	102, // 132: fastqueue.fsm.admin.IssuerList.issuers:type_name -> fastqueue.fsm.admin.Issuer
+	108, // 133: fastqueue.fsm.admin.TokenFamily.recent:type_name -> fastqueue.fsm.admin.Rotation
+	114, // 134: fastqueue.fsm.admin.QuotaList.quotas:type_name -> fastqueue.fsm.admin.QuotaInfo
+	135, // [135:135] is the sub-list for method output_type
+	135, // [135:135] is the sub-list for method input_type
+	135, // [135:135] is the sub-list for extension type_name
+	135, // [135:135] is the sub-list for extension extendee
+	0,   // [0:135] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_admin_proto_init() }
@@ -10212,8 +10269,8 @@ func file_fsm_fsmpb_admin_proto_init() {
 	file_fsm_fsmpb_set_proto_init()
 	file_fsm_fsmpb_admin_proto_msgTypes[21].OneofWrappers = []any{}
 	file_fsm_fsmpb_admin_proto_msgTypes[25].OneofWrappers = []any{}
-	file_fsm_fsmpb_admin_proto_msgTypes[35].OneofWrappers = []any{}
-	file_fsm_fsmpb_admin_proto_msgTypes[46].OneofWrappers = []any{
+	file_fsm_fsmpb_admin_proto_msgTypes[36].OneofWrappers = []any{}
+	file_fsm_fsmpb_admin_proto_msgTypes[47].OneofWrappers = []any{
 		(*Query_GetUser)(nil),
 		(*Query_ListQueues)(nil),
 		(*Query_GetKeys)(nil),
@@ -10239,9 +10296,9 @@ func file_fsm_fsmpb_admin_proto_init() {
 		(*Query_ListCustomerSchedules)(nil),
 		(*Query_CountLosses)(nil),
 	}
-	file_fsm_fsmpb_admin_proto_msgTypes[66].OneofWrappers = []any{}
-	file_fsm_fsmpb_admin_proto_msgTypes[69].OneofWrappers = []any{}
-	file_fsm_fsmpb_admin_proto_msgTypes[71].OneofWrappers = []any{
+	file_fsm_fsmpb_admin_proto_msgTypes[67].OneofWrappers = []any{}
+	file_fsm_fsmpb_admin_proto_msgTypes[70].OneofWrappers = []any{}
+	file_fsm_fsmpb_admin_proto_msgTypes[72].OneofWrappers = []any{
 		(*QueryResult_User)(nil),
 		(*QueryResult_Queues)(nil),
 		(*QueryResult_Keys)(nil),
@@ -10265,16 +10322,16 @@ func file_fsm_fsmpb_admin_proto_init() {
 		(*QueryResult_Quotas)(nil),
 		(*QueryResult_Losses)(nil),
 	}
-	file_fsm_fsmpb_admin_proto_msgTypes[86].OneofWrappers = []any{}
-	file_fsm_fsmpb_admin_proto_msgTypes[100].OneofWrappers = []any{}
-	file_fsm_fsmpb_admin_proto_msgTypes[109].OneofWrappers = []any{}
+	file_fsm_fsmpb_admin_proto_msgTypes[87].OneofWrappers = []any{}
+	file_fsm_fsmpb_admin_proto_msgTypes[101].OneofWrappers = []any{}
+	file_fsm_fsmpb_admin_proto_msgTypes[110].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_fsmpb_admin_proto_rawDesc), len(file_fsm_fsmpb_admin_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   114,
+			NumMessages:   115,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -3526,6 +3526,7 @@ type QueueSettings struct {
 	Topic                uint32                 `protobuf:"varint,27,opt,name=topic,proto3" json:"topic,omitempty"`                                                                 // 1: it stores nothing, and its subscribers get copies. Never changes
 	Topics               []string               `protobuf:"bytes,28,rep,name=topics,proto3" json:"topics,omitempty"`                                                                // to which it subscribes, sorted. All of them exist
 	DeleteWhenIdleS      uint32                 `protobuf:"varint,29,opt,name=delete_when_idle_s,json=deleteWhenIdleS,proto3" json:"delete_when_idle_s,omitempty"`                  // 0: the queue is permanent. Never changes
+	Labels               []string               `protobuf:"bytes,46,rep,name=labels,proto3" json:"labels,omitempty"`                                                                // sorted. See fsm/label.go
 	Workflow             uint32                 `protobuf:"varint,30,opt,name=workflow,proto3" json:"workflow,omitempty"`                                                           // 1: see fsm/workflow.go
 	OnDead               string                 `protobuf:"bytes,31,opt,name=on_dead,json=onDead,proto3" json:"on_dead,omitempty"`                                                  // name of the queue that gets a notice of each death
 	Edition              uint32                 `protobuf:"varint,32,opt,name=edition,proto3" json:"edition,omitempty"`                                                             // 0: the first one. See fsm/edition.go
@@ -3770,6 +3771,13 @@ func (x *QueueSettings) GetDeleteWhenIdleS() uint32 {
 	return 0
 }
 
+func (x *QueueSettings) GetLabels() []string {
+	if x != nil {
+		return x.Labels
+	}
+	return nil
+}
+
 func (x *QueueSettings) GetWorkflow() uint32 {
 	if x != nil {
 		return x.Workflow
@@ -3927,6 +3935,7 @@ type Queue struct {
 	FullTargetWatch *FullTargetWatch   `protobuf:"bytes,52,opt,name=full_target_watch,json=fullTargetWatch,proto3" json:"full_target_watch,omitempty"` // absent: no look since the latest write to a full target
 	PlainPause      *JobPause          `protobuf:"bytes,60,opt,name=plain_pause,json=plainPause,proto3" json:"plain_pause,omitempty"`                  // of the messages without a group. Absent: none
 	Schedules       *CustomerSchedules `protobuf:"bytes,85,opt,name=schedules,proto3" json:"schedules,omitempty"`                                      // absent: it has none
+	Unindexed       *Unindexed         `protobuf:"bytes,86,opt,name=unindexed,proto3" json:"unindexed,omitempty"`                                      // absent: the index of the labels has all jobs
 	KeyUse          KeyUse             `protobuf:"varint,65,opt,name=key_use,json=keyUse,proto3,enum=fastqueue.fsm.KeyUse" json:"key_use,omitempty"`
 	HadOutput       bool               `protobuf:"varint,70,opt,name=had_output,json=hadOutput,proto3" json:"had_output,omitempty"` // one of its jobs has stored output since the last purge
 	unknownFields   protoimpl.UnknownFields
@@ -4334,6 +4343,13 @@ func (x *Queue) GetSchedules() *CustomerSchedules {
 	return nil
 }
 
+func (x *Queue) GetUnindexed() *Unindexed {
+	if x != nil {
+		return x.Unindexed
+	}
+	return nil
+}
+
 func (x *Queue) GetKeyUse() KeyUse {
 	if x != nil {
 		return x.KeyUse
@@ -4417,6 +4433,67 @@ func (x *CustomerSchedules) GetFirstId() string {
 	return ""
 }
 
+// Unindexed has the numbers of the jobs that the index of the labels lacks. See fsm/label_index.go.
+type Unindexed struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	First         uint64                 `protobuf:"varint,1,opt,name=first,proto3" json:"first,omitempty"`
+	End           uint64                 `protobuf:"varint,2,opt,name=end,proto3" json:"end,omitempty"`                  // the number after the last one
+	DueMs         int64                  `protobuf:"varint,3,opt,name=due_ms,json=dueMs,proto3" json:"due_ms,omitempty"` // when the state machine indexes more of them
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Unindexed) Reset() {
+	*x = Unindexed{}
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[42]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Unindexed) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Unindexed) ProtoMessage() {}
+
+func (x *Unindexed) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[42]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Unindexed.ProtoReflect.Descriptor instead.
+func (*Unindexed) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{42}
+}
+
+func (x *Unindexed) GetFirst() uint64 {
+	if x != nil {
+		return x.First
+	}
+	return 0
+}
+
+func (x *Unindexed) GetEnd() uint64 {
+	if x != nil {
+		return x.End
+	}
+	return 0
+}
+
+func (x *Unindexed) GetDueMs() int64 {
+	if x != nil {
+		return x.DueMs
+	}
+	return 0
+}
+
 // FullTargetWatch is the result of the latest look at the full targets of a queue. See fsm/limiter_target.go.
 type FullTargetWatch struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4428,7 +4505,7 @@ type FullTargetWatch struct {
 
 func (x *FullTargetWatch) Reset() {
 	*x = FullTargetWatch{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[42]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4440,7 +4517,7 @@ func (x *FullTargetWatch) String() string {
 func (*FullTargetWatch) ProtoMessage() {}
 
 func (x *FullTargetWatch) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[42]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4453,7 +4530,7 @@ func (x *FullTargetWatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FullTargetWatch.ProtoReflect.Descriptor instead.
 func (*FullTargetWatch) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{42}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *FullTargetWatch) GetJobs() uint64 {
@@ -4482,7 +4559,7 @@ type Limiter struct {
 
 func (x *Limiter) Reset() {
 	*x = Limiter{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[43]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4494,7 +4571,7 @@ func (x *Limiter) String() string {
 func (*Limiter) ProtoMessage() {}
 
 func (x *Limiter) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[43]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4507,7 +4584,7 @@ func (x *Limiter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Limiter.ProtoReflect.Descriptor instead.
 func (*Limiter) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{43}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Limiter) GetLine() []*Ticket {
@@ -4544,7 +4621,7 @@ type Ticket struct {
 
 func (x *Ticket) Reset() {
 	*x = Ticket{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[44]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4556,7 +4633,7 @@ func (x *Ticket) String() string {
 func (*Ticket) ProtoMessage() {}
 
 func (x *Ticket) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[44]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4569,7 +4646,7 @@ func (x *Ticket) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ticket.ProtoReflect.Descriptor instead.
 func (*Ticket) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{44}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Ticket) GetMember() uint64 {
@@ -4614,7 +4691,7 @@ type Notices struct {
 
 func (x *Notices) Reset() {
 	*x = Notices{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[45]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4626,7 +4703,7 @@ func (x *Notices) String() string {
 func (*Notices) ProtoMessage() {}
 
 func (x *Notices) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[45]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4639,7 +4716,7 @@ func (x *Notices) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notices.ProtoReflect.Descriptor instead.
 func (*Notices) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{45}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Notices) GetFirst() uint64 {
@@ -4690,7 +4767,7 @@ type QueueTopics struct {
 
 func (x *QueueTopics) Reset() {
 	*x = QueueTopics{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[46]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4702,7 +4779,7 @@ func (x *QueueTopics) String() string {
 func (*QueueTopics) ProtoMessage() {}
 
 func (x *QueueTopics) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[46]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4715,7 +4792,7 @@ func (x *QueueTopics) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueTopics.ProtoReflect.Descriptor instead.
 func (*QueueTopics) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{46}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *QueueTopics) GetBlocking() []string {
@@ -4759,7 +4836,7 @@ type KeyIndex struct {
 
 func (x *KeyIndex) Reset() {
 	*x = KeyIndex{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[47]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4771,7 +4848,7 @@ func (x *KeyIndex) String() string {
 func (*KeyIndex) ProtoMessage() {}
 
 func (x *KeyIndex) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[47]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4784,7 +4861,7 @@ func (x *KeyIndex) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyIndex.ProtoReflect.Descriptor instead.
 func (*KeyIndex) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{47}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *KeyIndex) GetOpen() uint64 {
@@ -4830,7 +4907,7 @@ type GroupRates struct {
 
 func (x *GroupRates) Reset() {
 	*x = GroupRates{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[48]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4842,7 +4919,7 @@ func (x *GroupRates) String() string {
 func (*GroupRates) ProtoMessage() {}
 
 func (x *GroupRates) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[48]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4855,7 +4932,7 @@ func (x *GroupRates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupRates.ProtoReflect.Descriptor instead.
 func (*GroupRates) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{48}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *GroupRates) GetCount() uint64 {
@@ -4916,7 +4993,7 @@ type GroupRate struct {
 
 func (x *GroupRate) Reset() {
 	*x = GroupRate{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[49]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4928,7 +5005,7 @@ func (x *GroupRate) String() string {
 func (*GroupRate) ProtoMessage() {}
 
 func (x *GroupRate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[49]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4941,7 +5018,7 @@ func (x *GroupRate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupRate.ProtoReflect.Descriptor instead.
 func (*GroupRate) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{49}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *GroupRate) GetRecent() []*Burst {
@@ -5009,7 +5086,7 @@ type FinishedJobs struct {
 
 func (x *FinishedJobs) Reset() {
 	*x = FinishedJobs{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[50]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5021,7 +5098,7 @@ func (x *FinishedJobs) String() string {
 func (*FinishedJobs) ProtoMessage() {}
 
 func (x *FinishedJobs) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[50]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5034,7 +5111,7 @@ func (x *FinishedJobs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishedJobs.ProtoReflect.Descriptor instead.
 func (*FinishedJobs) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{50}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *FinishedJobs) GetCount() uint64 {
@@ -5097,7 +5174,7 @@ type Burst struct {
 
 func (x *Burst) Reset() {
 	*x = Burst{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[51]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5109,7 +5186,7 @@ func (x *Burst) String() string {
 func (*Burst) ProtoMessage() {}
 
 func (x *Burst) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[51]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5122,7 +5199,7 @@ func (x *Burst) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Burst.ProtoReflect.Descriptor instead.
 func (*Burst) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{51}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Burst) GetLastMs() int64 {
@@ -5162,7 +5239,7 @@ type Group struct {
 
 func (x *Group) Reset() {
 	*x = Group{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[52]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5174,7 +5251,7 @@ func (x *Group) String() string {
 func (*Group) ProtoMessage() {}
 
 func (x *Group) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[52]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5187,7 +5264,7 @@ func (x *Group) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Group.ProtoReflect.Descriptor instead.
 func (*Group) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{52}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Group) GetName() string {
@@ -5299,7 +5376,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[53]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5311,7 +5388,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[53]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5324,7 +5401,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{53}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Message) GetSentMs() int64 {
@@ -5442,7 +5519,7 @@ type QueueGroup struct {
 
 func (x *QueueGroup) Reset() {
 	*x = QueueGroup{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[54]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5454,7 +5531,7 @@ func (x *QueueGroup) String() string {
 func (*QueueGroup) ProtoMessage() {}
 
 func (x *QueueGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[54]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5467,7 +5544,7 @@ func (x *QueueGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueGroup.ProtoReflect.Descriptor instead.
 func (*QueueGroup) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{54}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *QueueGroup) GetQueue() uint64 {
@@ -5494,7 +5571,7 @@ type Failures struct {
 
 func (x *Failures) Reset() {
 	*x = Failures{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[55]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5506,7 +5583,7 @@ func (x *Failures) String() string {
 func (*Failures) ProtoMessage() {}
 
 func (x *Failures) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[55]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5519,7 +5596,7 @@ func (x *Failures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failures.ProtoReflect.Descriptor instead.
 func (*Failures) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{55}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Failures) GetFailures() []*Failure {
@@ -5545,7 +5622,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[56]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5557,7 +5634,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[56]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5570,7 +5647,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{56}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Failure) GetDelivery() uint32 {
@@ -5644,7 +5721,7 @@ type Content struct {
 
 func (x *Content) Reset() {
 	*x = Content{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[57]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5656,7 +5733,7 @@ func (x *Content) String() string {
 func (*Content) ProtoMessage() {}
 
 func (x *Content) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[57]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5669,7 +5746,7 @@ func (x *Content) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Content.ProtoReflect.Descriptor instead.
 func (*Content) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{57}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Content) GetBody() string {
@@ -5722,7 +5799,7 @@ type Compensated struct {
 
 func (x *Compensated) Reset() {
 	*x = Compensated{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[58]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5734,7 +5811,7 @@ func (x *Compensated) String() string {
 func (*Compensated) ProtoMessage() {}
 
 func (x *Compensated) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[58]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5747,7 +5824,7 @@ func (x *Compensated) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Compensated.ProtoReflect.Descriptor instead.
 func (*Compensated) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{58}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Compensated) GetQueue() string {
@@ -5802,7 +5879,7 @@ type SavedValue struct {
 
 func (x *SavedValue) Reset() {
 	*x = SavedValue{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[59]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5814,7 +5891,7 @@ func (x *SavedValue) String() string {
 func (*SavedValue) ProtoMessage() {}
 
 func (x *SavedValue) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[59]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5827,7 +5904,7 @@ func (x *SavedValue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SavedValue.ProtoReflect.Descriptor instead.
 func (*SavedValue) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{59}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *SavedValue) GetValue() string {
@@ -5853,13 +5930,14 @@ type Attribute struct {
 	//	*Attribute_StringValue
 	//	*Attribute_BinaryValue
 	Value         isAttribute_Value `protobuf_oneof:"value"`
+	Inherited     bool              `protobuf:"varint,5,opt,name=inherited,proto3" json:"inherited,omitempty"` // it counts for no limit of the message. See fsm/label.go
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Attribute) Reset() {
 	*x = Attribute{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[60]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5871,7 +5949,7 @@ func (x *Attribute) String() string {
 func (*Attribute) ProtoMessage() {}
 
 func (x *Attribute) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[60]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5884,7 +5962,7 @@ func (x *Attribute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attribute.ProtoReflect.Descriptor instead.
 func (*Attribute) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{60}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Attribute) GetName() string {
@@ -5924,6 +6002,13 @@ func (x *Attribute) GetBinaryValue() []byte {
 		}
 	}
 	return nil
+}
+
+func (x *Attribute) GetInherited() bool {
+	if x != nil {
+		return x.Inherited
+	}
+	return false
 }
 
 type isAttribute_Value interface {
@@ -6254,7 +6339,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\fR\x04name\x12!\n" +
 	"\frequest_hash\x18\x03 \x01(\fR\vrequestHash\x12\x16\n" +
-	"\x06result\x18\x04 \x01(\fR\x06result\"\xd2\n" +
+	"\x06result\x18\x04 \x01(\fR\x06result\"\xf0\n" +
 	"\n" +
 	"\rQueueSettings\x12\x1d\n" +
 	"\n" +
@@ -6289,7 +6374,8 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x0efresh_attempts\x18\x1a \x01(\rR\rfreshAttempts\x12\x14\n" +
 	"\x05topic\x18\x1b \x01(\rR\x05topic\x12\x16\n" +
 	"\x06topics\x18\x1c \x03(\tR\x06topics\x12+\n" +
-	"\x12delete_when_idle_s\x18\x1d \x01(\rR\x0fdeleteWhenIdleS\x12\x1a\n" +
+	"\x12delete_when_idle_s\x18\x1d \x01(\rR\x0fdeleteWhenIdleS\x12\x1c\n" +
+	"\x06labels\x18. \x03(\tB\x04\x88\xb5\x18\aR\x06labels\x12\x1a\n" +
 	"\bworkflow\x18\x1e \x01(\rR\bworkflow\x12\x17\n" +
 	"\aon_dead\x18\x1f \x01(\tR\x06onDead\x12\x18\n" +
 	"\aedition\x18  \x01(\rR\aedition\x12\x18\n" +
@@ -6300,7 +6386,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\rinterruptible\x18# \x01(\rB\x04\x88\xb5\x18\aR\rinterruptible\"/\n" +
 	"\x03Tag\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value\"\xac\x10\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"\xea\x10\n" +
 	"\x05Queue\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x128\n" +
@@ -6367,7 +6453,8 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x11full_target_watch\x184 \x01(\v2\x1e.fastqueue.fsm.FullTargetWatchB\x04\x88\xb5\x18\aR\x0ffullTargetWatch\x12>\n" +
 	"\vplain_pause\x18< \x01(\v2\x17.fastqueue.fsm.JobPauseB\x04\x88\xb5\x18\aR\n" +
 	"plainPause\x12D\n" +
-	"\tschedules\x18U \x01(\v2 .fastqueue.fsm.CustomerSchedulesB\x04\x88\xb5\x18\aR\tschedules\x124\n" +
+	"\tschedules\x18U \x01(\v2 .fastqueue.fsm.CustomerSchedulesB\x04\x88\xb5\x18\aR\tschedules\x12<\n" +
+	"\tunindexed\x18V \x01(\v2\x18.fastqueue.fsm.UnindexedB\x04\x88\xb5\x18\aR\tunindexed\x124\n" +
 	"\akey_use\x18A \x01(\x0e2\x15.fastqueue.fsm.KeyUseB\x04\x88\xb5\x18\aR\x06keyUse\x12#\n" +
 	"\n" +
 	"had_output\x18F \x01(\bB\x04\x88\xb5\x18\aR\thadOutput\"\x8d\x01\n" +
@@ -6375,7 +6462,11 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x05count\x18\x01 \x01(\x04B\x04\x88\xb5\x18\aR\x05count\x12\x1a\n" +
 	"\x05bytes\x18\x02 \x01(\x03B\x04\x88\xb5\x18\aR\x05bytes\x12\x1f\n" +
 	"\bfirst_ms\x18\x03 \x01(\x03B\x04\x88\xb5\x18\aR\afirstMs\x12\x1f\n" +
-	"\bfirst_id\x18\x04 \x01(\tB\x04\x88\xb5\x18\aR\afirstId\"G\n" +
+	"\bfirst_id\x18\x04 \x01(\tB\x04\x88\xb5\x18\aR\afirstId\"\\\n" +
+	"\tUnindexed\x12\x1a\n" +
+	"\x05first\x18\x01 \x01(\x04B\x04\x88\xb5\x18\aR\x05first\x12\x16\n" +
+	"\x03end\x18\x02 \x01(\x04B\x04\x88\xb5\x18\aR\x03end\x12\x1b\n" +
+	"\x06due_ms\x18\x03 \x01(\x03B\x04\x88\xb5\x18\aR\x05dueMs\"G\n" +
 	"\x0fFullTargetWatch\x12\x18\n" +
 	"\x04jobs\x18\x01 \x01(\x04B\x04\x88\xb5\x18\aR\x04jobs\x12\x1a\n" +
 	"\x05stuck\x18\x02 \x01(\bB\x04\x88\xb5\x18\aR\x05stuck\"b\n" +
@@ -6499,12 +6590,13 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"SavedValue\x12\x19\n" +
 	"\x05value\x18\x01 \x01(\tH\x00R\x05value\x88\x01\x01\x12\x18\n" +
 	"\x04meta\x18\x02 \x01(\tB\x04\x88\xb5\x18\aR\x04metaB\b\n" +
-	"\x06_value\"\x8f\x01\n" +
+	"\x06_value\"\xb3\x01\n" +
 	"\tAttribute\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1b\n" +
 	"\tdata_type\x18\x02 \x01(\tR\bdataType\x12#\n" +
 	"\fstring_value\x18\x03 \x01(\tH\x00R\vstringValue\x12#\n" +
-	"\fbinary_value\x18\x04 \x01(\fH\x00R\vbinaryValueB\a\n" +
+	"\fbinary_value\x18\x04 \x01(\fH\x00R\vbinaryValue\x12\"\n" +
+	"\tinherited\x18\x05 \x01(\bB\x04\x88\xb5\x18\aR\tinheritedB\a\n" +
 	"\x05value*W\n" +
 	"\x04Verb\x12\v\n" +
 	"\aNOTHING\x10\x00\x12\b\n" +
@@ -6555,7 +6647,7 @@ func file_fsm_fsmpb_message_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_fsmpb_message_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_fsm_fsmpb_message_proto_msgTypes = make([]protoimpl.MessageInfo, 61)
+var file_fsm_fsmpb_message_proto_msgTypes = make([]protoimpl.MessageInfo, 62)
 var file_fsm_fsmpb_message_proto_goTypes = []any{
 	(Verb)(0),                 // 0: fastqueue.fsm.Verb
 	(IfExists)(0),             // 1: fastqueue.fsm.IfExists
@@ -6603,31 +6695,32 @@ var file_fsm_fsmpb_message_proto_goTypes = []any{
 	(*Tag)(nil),               // 43: fastqueue.fsm.Tag
 	(*Queue)(nil),             // 44: fastqueue.fsm.Queue
 	(*CustomerSchedules)(nil), // 45: fastqueue.fsm.CustomerSchedules
-	(*FullTargetWatch)(nil),   // 46: fastqueue.fsm.FullTargetWatch
-	(*Limiter)(nil),           // 47: fastqueue.fsm.Limiter
-	(*Ticket)(nil),            // 48: fastqueue.fsm.Ticket
-	(*Notices)(nil),           // 49: fastqueue.fsm.Notices
-	(*QueueTopics)(nil),       // 50: fastqueue.fsm.QueueTopics
-	(*KeyIndex)(nil),          // 51: fastqueue.fsm.KeyIndex
-	(*GroupRates)(nil),        // 52: fastqueue.fsm.GroupRates
-	(*GroupRate)(nil),         // 53: fastqueue.fsm.GroupRate
-	(*FinishedJobs)(nil),      // 54: fastqueue.fsm.FinishedJobs
-	(*Burst)(nil),             // 55: fastqueue.fsm.Burst
-	(*Group)(nil),             // 56: fastqueue.fsm.Group
-	(*Message)(nil),           // 57: fastqueue.fsm.Message
-	(*QueueGroup)(nil),        // 58: fastqueue.fsm.QueueGroup
-	(*Failures)(nil),          // 59: fastqueue.fsm.Failures
-	(*Failure)(nil),           // 60: fastqueue.fsm.Failure
-	(*Content)(nil),           // 61: fastqueue.fsm.Content
-	(*Compensated)(nil),       // 62: fastqueue.fsm.Compensated
-	(*SavedValue)(nil),        // 63: fastqueue.fsm.SavedValue
-	(*Attribute)(nil),         // 64: fastqueue.fsm.Attribute
-	(*Step)(nil),              // 65: fastqueue.fsm.Step
-	(*Try)(nil),               // 66: fastqueue.fsm.Try
-	(StepKind)(0),             // 67: fastqueue.fsm.StepKind
-	(*Warning)(nil),           // 68: fastqueue.fsm.Warning
-	(*QueueSteps)(nil),        // 69: fastqueue.fsm.QueueSteps
-	(*Parent)(nil),            // 70: fastqueue.fsm.Parent
+	(*Unindexed)(nil),         // 46: fastqueue.fsm.Unindexed
+	(*FullTargetWatch)(nil),   // 47: fastqueue.fsm.FullTargetWatch
+	(*Limiter)(nil),           // 48: fastqueue.fsm.Limiter
+	(*Ticket)(nil),            // 49: fastqueue.fsm.Ticket
+	(*Notices)(nil),           // 50: fastqueue.fsm.Notices
+	(*QueueTopics)(nil),       // 51: fastqueue.fsm.QueueTopics
+	(*KeyIndex)(nil),          // 52: fastqueue.fsm.KeyIndex
+	(*GroupRates)(nil),        // 53: fastqueue.fsm.GroupRates
+	(*GroupRate)(nil),         // 54: fastqueue.fsm.GroupRate
+	(*FinishedJobs)(nil),      // 55: fastqueue.fsm.FinishedJobs
+	(*Burst)(nil),             // 56: fastqueue.fsm.Burst
+	(*Group)(nil),             // 57: fastqueue.fsm.Group
+	(*Message)(nil),           // 58: fastqueue.fsm.Message
+	(*QueueGroup)(nil),        // 59: fastqueue.fsm.QueueGroup
+	(*Failures)(nil),          // 60: fastqueue.fsm.Failures
+	(*Failure)(nil),           // 61: fastqueue.fsm.Failure
+	(*Content)(nil),           // 62: fastqueue.fsm.Content
+	(*Compensated)(nil),       // 63: fastqueue.fsm.Compensated
+	(*SavedValue)(nil),        // 64: fastqueue.fsm.SavedValue
+	(*Attribute)(nil),         // 65: fastqueue.fsm.Attribute
+	(*Step)(nil),              // 66: fastqueue.fsm.Step
+	(*Try)(nil),               // 67: fastqueue.fsm.Try
+	(StepKind)(0),             // 68: fastqueue.fsm.StepKind
+	(*Warning)(nil),           // 69: fastqueue.fsm.Warning
+	(*QueueSteps)(nil),        // 70: fastqueue.fsm.QueueSteps
+	(*Parent)(nil),            // 71: fastqueue.fsm.Parent
 }
 var file_fsm_fsmpb_message_proto_depIdxs = []int32{
 	5,  // 0: fastqueue.fsm.Principal.subject:type_name -> fastqueue.fsm.Subject
@@ -6645,8 +6738,8 @@ var file_fsm_fsmpb_message_proto_depIdxs = []int32{
 	18, // 12: fastqueue.fsm.DeleteMessage.output:type_name -> fastqueue.fsm.Output
 	15, // 13: fastqueue.fsm.ChangeVisibility.changes:type_name -> fastqueue.fsm.VisibilityChange
 	30, // 14: fastqueue.fsm.VisibilityChange.receipt:type_name -> fastqueue.fsm.Receipt
-	65, // 15: fastqueue.fsm.VisibilityChange.step:type_name -> fastqueue.fsm.Step
-	66, // 16: fastqueue.fsm.VisibilityChange.try:type_name -> fastqueue.fsm.Try
+	66, // 15: fastqueue.fsm.VisibilityChange.step:type_name -> fastqueue.fsm.Step
+	67, // 16: fastqueue.fsm.VisibilityChange.try:type_name -> fastqueue.fsm.Try
 	11, // 17: fastqueue.fsm.VisibilityChange.send:type_name -> fastqueue.fsm.QueuedMessage
 	23, // 18: fastqueue.fsm.VisibilityChange.rollback:type_name -> fastqueue.fsm.RollbackOptions
 	24, // 19: fastqueue.fsm.VisibilityChange.pause:type_name -> fastqueue.fsm.PauseRequest
@@ -6662,7 +6755,7 @@ var file_fsm_fsmpb_message_proto_depIdxs = []int32{
 	18, // 29: fastqueue.fsm.MessageReturn.output:type_name -> fastqueue.fsm.Output
 	19, // 30: fastqueue.fsm.OutputPage.chunks:type_name -> fastqueue.fsm.OutputChunk
 	1,  // 31: fastqueue.fsm.Claim.if_exists:type_name -> fastqueue.fsm.IfExists
-	67, // 32: fastqueue.fsm.Wait.kind:type_name -> fastqueue.fsm.StepKind
+	68, // 32: fastqueue.fsm.Wait.kind:type_name -> fastqueue.fsm.StepKind
 	9,  // 33: fastqueue.fsm.Wait.children:type_name -> fastqueue.fsm.NewMessage
 	23, // 34: fastqueue.fsm.Wait.rollback:type_name -> fastqueue.fsm.RollbackOptions
 	11, // 35: fastqueue.fsm.RollbackOptions.on_rollback:type_name -> fastqueue.fsm.QueuedMessage
@@ -6675,53 +6768,54 @@ var file_fsm_fsmpb_message_proto_depIdxs = []int32{
 	31, // 42: fastqueue.fsm.SendException.error:type_name -> fastqueue.fsm.Error
 	35, // 43: fastqueue.fsm.ReceiveResult.deliveries:type_name -> fastqueue.fsm.Delivery
 	31, // 44: fastqueue.fsm.ReceiveResult.delete_errors:type_name -> fastqueue.fsm.Error
-	57, // 45: fastqueue.fsm.Delivery.message:type_name -> fastqueue.fsm.Message
-	60, // 46: fastqueue.fsm.Delivery.failures:type_name -> fastqueue.fsm.Failure
-	65, // 47: fastqueue.fsm.Delivery.steps:type_name -> fastqueue.fsm.Step
-	66, // 48: fastqueue.fsm.Delivery.tries:type_name -> fastqueue.fsm.Try
+	58, // 45: fastqueue.fsm.Delivery.message:type_name -> fastqueue.fsm.Message
+	61, // 46: fastqueue.fsm.Delivery.failures:type_name -> fastqueue.fsm.Failure
+	66, // 47: fastqueue.fsm.Delivery.steps:type_name -> fastqueue.fsm.Step
+	67, // 48: fastqueue.fsm.Delivery.tries:type_name -> fastqueue.fsm.Try
 	31, // 49: fastqueue.fsm.DeleteResult.errors:type_name -> fastqueue.fsm.Error
 	32, // 50: fastqueue.fsm.DeleteResult.sent:type_name -> fastqueue.fsm.SendResult
-	68, // 51: fastqueue.fsm.DeleteResult.warnings:type_name -> fastqueue.fsm.Warning
+	69, // 51: fastqueue.fsm.DeleteResult.warnings:type_name -> fastqueue.fsm.Warning
 	38, // 52: fastqueue.fsm.ReturnResult.messages:type_name -> fastqueue.fsm.ReturnedMessage
 	31, // 53: fastqueue.fsm.ReturnedMessage.error:type_name -> fastqueue.fsm.Error
 	2,  // 54: fastqueue.fsm.ReturnedMessage.state:type_name -> fastqueue.fsm.MessageState
-	68, // 55: fastqueue.fsm.ReturnedMessage.warnings:type_name -> fastqueue.fsm.Warning
+	69, // 55: fastqueue.fsm.ReturnedMessage.warnings:type_name -> fastqueue.fsm.Warning
 	41, // 56: fastqueue.fsm.StoredResults.results:type_name -> fastqueue.fsm.StoredResult
 	43, // 57: fastqueue.fsm.QueueSettings.tags:type_name -> fastqueue.fsm.Tag
 	43, // 58: fastqueue.fsm.QueueSettings.sqs_attributes:type_name -> fastqueue.fsm.Tag
 	42, // 59: fastqueue.fsm.Queue.settings:type_name -> fastqueue.fsm.QueueSettings
-	56, // 60: fastqueue.fsm.Queue.plain:type_name -> fastqueue.fsm.Group
-	55, // 61: fastqueue.fsm.Queue.recent:type_name -> fastqueue.fsm.Burst
-	54, // 62: fastqueue.fsm.Queue.finished:type_name -> fastqueue.fsm.FinishedJobs
-	55, // 63: fastqueue.fsm.Queue.in_period:type_name -> fastqueue.fsm.Burst
-	52, // 64: fastqueue.fsm.Queue.group_rates:type_name -> fastqueue.fsm.GroupRates
-	51, // 65: fastqueue.fsm.Queue.key_index:type_name -> fastqueue.fsm.KeyIndex
-	69, // 66: fastqueue.fsm.Queue.steps:type_name -> fastqueue.fsm.QueueSteps
-	50, // 67: fastqueue.fsm.Queue.topics:type_name -> fastqueue.fsm.QueueTopics
-	49, // 68: fastqueue.fsm.Queue.notices:type_name -> fastqueue.fsm.Notices
+	57, // 60: fastqueue.fsm.Queue.plain:type_name -> fastqueue.fsm.Group
+	56, // 61: fastqueue.fsm.Queue.recent:type_name -> fastqueue.fsm.Burst
+	55, // 62: fastqueue.fsm.Queue.finished:type_name -> fastqueue.fsm.FinishedJobs
+	56, // 63: fastqueue.fsm.Queue.in_period:type_name -> fastqueue.fsm.Burst
+	53, // 64: fastqueue.fsm.Queue.group_rates:type_name -> fastqueue.fsm.GroupRates
+	52, // 65: fastqueue.fsm.Queue.key_index:type_name -> fastqueue.fsm.KeyIndex
+	70, // 66: fastqueue.fsm.Queue.steps:type_name -> fastqueue.fsm.QueueSteps
+	51, // 67: fastqueue.fsm.Queue.topics:type_name -> fastqueue.fsm.QueueTopics
+	50, // 68: fastqueue.fsm.Queue.notices:type_name -> fastqueue.fsm.Notices
 	25, // 69: fastqueue.fsm.Queue.pause:type_name -> fastqueue.fsm.JobPause
-	47, // 70: fastqueue.fsm.Queue.limiter:type_name -> fastqueue.fsm.Limiter
-	46, // 71: fastqueue.fsm.Queue.full_target_watch:type_name -> fastqueue.fsm.FullTargetWatch
+	48, // 70: fastqueue.fsm.Queue.limiter:type_name -> fastqueue.fsm.Limiter
+	47, // 71: fastqueue.fsm.Queue.full_target_watch:type_name -> fastqueue.fsm.FullTargetWatch
 	25, // 72: fastqueue.fsm.Queue.plain_pause:type_name -> fastqueue.fsm.JobPause
 	45, // 73: fastqueue.fsm.Queue.schedules:type_name -> fastqueue.fsm.CustomerSchedules
-	3,  // 74: fastqueue.fsm.Queue.key_use:type_name -> fastqueue.fsm.KeyUse
-	48, // 75: fastqueue.fsm.Limiter.line:type_name -> fastqueue.fsm.Ticket
-	55, // 76: fastqueue.fsm.GroupRate.recent:type_name -> fastqueue.fsm.Burst
-	25, // 77: fastqueue.fsm.GroupRate.pause:type_name -> fastqueue.fsm.JobPause
-	48, // 78: fastqueue.fsm.GroupRate.line:type_name -> fastqueue.fsm.Ticket
-	30, // 79: fastqueue.fsm.GroupRate.holders:type_name -> fastqueue.fsm.Receipt
-	70, // 80: fastqueue.fsm.Message.parent:type_name -> fastqueue.fsm.Parent
-	1,  // 81: fastqueue.fsm.Message.if_exists:type_name -> fastqueue.fsm.IfExists
-	58, // 82: fastqueue.fsm.Message.holds:type_name -> fastqueue.fsm.QueueGroup
-	60, // 83: fastqueue.fsm.Failures.failures:type_name -> fastqueue.fsm.Failure
-	64, // 84: fastqueue.fsm.Content.attributes:type_name -> fastqueue.fsm.Attribute
-	62, // 85: fastqueue.fsm.Content.compensates:type_name -> fastqueue.fsm.Compensated
-	63, // 86: fastqueue.fsm.Compensated.values:type_name -> fastqueue.fsm.SavedValue
-	87, // [87:87] is the sub-list for method output_type
-	87, // [87:87] is the sub-list for method input_type
-	87, // [87:87] is the sub-list for extension type_name
-	87, // [87:87] is the sub-list for extension extendee
-	0,  // [0:87] is the sub-list for field type_name
+	46, // 74: fastqueue.fsm.Queue.unindexed:type_name -> fastqueue.fsm.Unindexed
+	3,  // 75: fastqueue.fsm.Queue.key_use:type_name -> fastqueue.fsm.KeyUse
+	49, // 76: fastqueue.fsm.Limiter.line:type_name -> fastqueue.fsm.Ticket
+	56, // 77: fastqueue.fsm.GroupRate.recent:type_name -> fastqueue.fsm.Burst
+	25, // 78: fastqueue.fsm.GroupRate.pause:type_name -> fastqueue.fsm.JobPause
+	49, // 79: fastqueue.fsm.GroupRate.line:type_name -> fastqueue.fsm.Ticket
+	30, // 80: fastqueue.fsm.GroupRate.holders:type_name -> fastqueue.fsm.Receipt
+	71, // 81: fastqueue.fsm.Message.parent:type_name -> fastqueue.fsm.Parent
+	1,  // 82: fastqueue.fsm.Message.if_exists:type_name -> fastqueue.fsm.IfExists
+	59, // 83: fastqueue.fsm.Message.holds:type_name -> fastqueue.fsm.QueueGroup
+	61, // 84: fastqueue.fsm.Failures.failures:type_name -> fastqueue.fsm.Failure
+	65, // 85: fastqueue.fsm.Content.attributes:type_name -> fastqueue.fsm.Attribute
+	63, // 86: fastqueue.fsm.Content.compensates:type_name -> fastqueue.fsm.Compensated
+	64, // 87: fastqueue.fsm.Compensated.values:type_name -> fastqueue.fsm.SavedValue
+	88, // [88:88] is the sub-list for method output_type
+	88, // [88:88] is the sub-list for method input_type
+	88, // [88:88] is the sub-list for extension type_name
+	88, // [88:88] is the sub-list for extension extendee
+	0,  // [0:88] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_message_proto_init() }
@@ -6737,9 +6831,9 @@ func file_fsm_fsmpb_message_proto_init() {
 	file_fsm_fsmpb_message_proto_msgTypes[13].OneofWrappers = []any{}
 	file_fsm_fsmpb_message_proto_msgTypes[18].OneofWrappers = []any{}
 	file_fsm_fsmpb_message_proto_msgTypes[30].OneofWrappers = []any{}
-	file_fsm_fsmpb_message_proto_msgTypes[53].OneofWrappers = []any{}
-	file_fsm_fsmpb_message_proto_msgTypes[59].OneofWrappers = []any{}
-	file_fsm_fsmpb_message_proto_msgTypes[60].OneofWrappers = []any{
+	file_fsm_fsmpb_message_proto_msgTypes[54].OneofWrappers = []any{}
+	file_fsm_fsmpb_message_proto_msgTypes[60].OneofWrappers = []any{}
+	file_fsm_fsmpb_message_proto_msgTypes[61].OneofWrappers = []any{
 		(*Attribute_StringValue)(nil),
 		(*Attribute_BinaryValue)(nil),
 	}
@@ -6749,7 +6843,7 @@ func file_fsm_fsmpb_message_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_fsmpb_message_proto_rawDesc), len(file_fsm_fsmpb_message_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   61,
+			NumMessages:   62,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -125,7 +125,7 @@ func (p *planner) compare(q *Queue, have *LiveQueue) {
 	if q.Topics != nil && len(without(have.Topics, q.Topics)) > 0 {
 		u.setTopics(union(q.Topics), nil)
 	}
-	u.setLabels(q.Tags, q.SQSAttributes, false)
+	u.setTags(q.Tags, q.SQSAttributes, false)
 	if len(u.lines) > 0 {
 		p.note("The queue %s exists with other settings. An update changes them, so run one for each deploy, not at each start: %s.",
 			q.Name, strings.Join(u.lines, "; "))
@@ -159,7 +159,7 @@ func (p *planner) match(q *Queue, have *LiveQueue) *update {
 	if p.Mode == Work { // several applications can listen to one queue
 		delete(tags, appTag)
 	}
-	u.setLabels(tags, q.SQSAttributes, p.IsFile)
+	u.setTags(tags, q.SQSAttributes, p.IsFile)
 	if q.App != "" {
 		for name, value := range q.record(u.after()) {
 			u.tag(name, value)
@@ -187,7 +187,7 @@ func (p *planner) isRemoved(q *Queue, have *LiveQueue, s setting) bool {
 	value := s.in(have.Settings)
 	target, _ := value.(string)
 	return p.IsFile || s.isLimit && q.isOfItsApp(target) ||
-		p.Mode == Prune && q.App != "" && value != "" && have.Tags[settingTag+s.name] == recorded(value)
+		p.Mode == Prune && q.App != "" && recorded(value) != "" && have.Tags[settingTag+s.name] == recorded(value)
 }
 
 // matchFile adds the settings that a file can turn on, but never off.
@@ -212,8 +212,8 @@ func (p *planner) notePaused(kind Kind, name string) {
 	p.note("The %s %s stays paused. To continue: fastqueue %[1]s resume %[2]s.", kind, name)
 }
 
-// setLabels adds tags and SQS attributes. With areAll, it removes the others, except for the record of an App.
-func (u *update) setLabels(tags, attributes map[string]string, areAll bool) {
+// setTags adds tags and SQS attributes. With areAll, it removes the others, except for the record of an App.
+func (u *update) setTags(tags, attributes map[string]string, areAll bool) {
 	before, after := maps.Clone(u.have.Tags), map[string]string{}
 	for name, value := range u.have.Tags {
 		_, isWanted := tags[name]
@@ -288,7 +288,7 @@ func (p *planner) addLimits(q *Queue, have *LiveQueue) {
 
 // canAdd reports whether a queue has never had a limit, and can get it as q declares it without a change of another one.
 func (q *LiveQueue) canAdd(declared *Queue, s setting) bool {
-	if q.hasTag(settingTag+s.name) || s.in(q.Settings) != s.initial {
+	if q.hasTag(settingTag+s.name) || !isSame(s.in(q.Settings), s.initial) {
 		return false
 	}
 	switch period := settingNamed("rate_period"); s.name {

@@ -43,7 +43,7 @@ func (q *Queue) record(after Fields) map[string]string {
 	for _, s := range settings {
 		_, hasDefault := defaults[s.name]
 		if value := q.Settings[s.name]; value != nil && !(hasDefault && q.isWhole()) { // every sync writes those
-			if tags[settingTag+s.name] = ""; value == s.in(after) {
+			if tags[settingTag+s.name] = ""; isSame(value, s.in(after)) {
 				tags[settingTag+s.name] = recorded(value)
 			}
 		}
@@ -54,7 +54,20 @@ func (q *Queue) record(after Fields) map[string]string {
 	return tags
 }
 
-func recorded(value any) string { return strings.Trim(shown(value), `"`) }
+// recorded returns the text for the value of a setting. In a list, order and repeats mean nothing.
+func recorded(value any) string {
+	list, isList := value.([]any)
+	if !isList {
+		return strings.Trim(shown(value), `"`)
+	}
+	names := make([]string, len(list))
+	for i, name := range list {
+		names[i], _ = name.(string)
+	}
+	return strings.Join(union(names), ",")
+}
+
+func isSame(a, b any) bool { return recorded(a) == recorded(b) }
 
 func (q *LiveQueue) hasTag(name string) bool {
 	_, ok := q.Tags[name]
@@ -75,7 +88,7 @@ func newUpdate(have *LiveQueue) *update {
 }
 
 func (u *update) set(s setting, value any) {
-	if from := s.in(u.have.Settings); from != value {
+	if from := s.in(u.have.Settings); !isSame(from, value) {
 		u.fields[s.name], u.lines = value, append(u.lines, s.line(from, value))
 	}
 }

@@ -44,7 +44,7 @@ func CheckDefaults(kind string) error {
 	return nil
 }
 
-// setting is a number, a switch or the name of a queue, which a plan can change at will.
+// setting is a number, a switch, the name of a queue or a list of names, which a plan can change at will.
 type setting struct {
 	name    string
 	initial any // in the API
@@ -64,7 +64,8 @@ var settings = func() (all []setting) {
 		}
 	}
 	return append(all, setting{name: "dead_letter_queue", initial: ""},
-		setting{name: "on_dead", initial: "", isLimit: true}, setting{name: "limited_by", initial: "", isLimit: true})
+		setting{name: "on_dead", initial: "", isLimit: true}, setting{name: "limited_by", initial: "", isLimit: true},
+		setting{name: "labels", initial: []any{}, isLimit: true}) // a child that is sent without them never gets them
 }()
 
 func settingNamed(name string) setting {

@@ -387,3 +387,13 @@ settings:
     label: Customer schedules
     unit: schedules
     hint: Lowering the limit deletes none.
+
+  - name: labels
+    value: {type: names}
+    doc: Up to four names of attributes that the queue indexes, so that a search for their values
+      reads no other jobs. `group` means the group. Children, follow-up jobs and compensations
+      inherit the labels that both queues name, if the value has at most 256 bytes. An update
+      replaces the whole list, and the queue then indexes its jobs again in the background.
+    notes:
+      go: In an update, an empty list that is not nil removes all labels.
+    flag: up to four attributes to index for searches, separated by commas; group means the group

@@ -54,7 +54,8 @@ func queueFields() []field {
 		field{name: "topics", form: words, initial: []string{}, help: "The topics of whose messages the queue gets copies."},
 		field{name: nonblockingTopics, form: words, initial: []string{},
 			help: "Those of the topics whose messages the queue misses beyond ten times max_length, instead of failing their sends."},
-		field{name: "tags", form: labels, initial: object{}, help: "Labels of the queue."},
+		field{name: "labels", form: words, initial: []string{}, help: "Up to four attributes to index for searches. group means the group."},
+		field{name: "tags", form: labels, initial: object{}, help: "Names and values by which operators find the queue."},
 		field{name: "sqs_attributes", form: labels, initial: object{}, help: "Attributes that have an effect only for Amazon SQS clients."})
 }
 

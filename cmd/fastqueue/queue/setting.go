@@ -130,6 +130,7 @@ type queueFlags struct {
 	limitedBy       string
 	tags            []string
 	removeTags      []string
+	labels          []string
 	deleteUpTo      int64
 
 	topics, nonblockingTopics, removeSubscribers []string
@@ -152,7 +153,8 @@ func (q *queueFlags) add(f *pflag.FlagSet, isNew bool) {
 	f.StringVar(&q.deadLetterQueue, "dead-letter-queue", "", "queue to which messages move when they die; by default, they stay")
 	f.StringVar(&q.onDead, "on-dead", "", settingUsages["on_dead"])
 	f.StringVar(&q.limitedBy, "limited-by", "", settingUsages["limited_by"])
-	f.StringArrayVar(&q.tags, "tag", nil, "label of the queue, as NAME=VALUE; can be given several times")
+	f.StringSliceVar(&q.labels, "labels", nil, settingUsages["labels"]+`; "" means none`)
+	f.StringArrayVar(&q.tags, "tag", nil, "tag of the queue, as NAME=VALUE; can be given several times")
 	f.StringSliceVar(&q.topics, "topics", nil, `all topics to which the queue subscribes, separated by commas; "" means none`)
 	if !isNew {
 		f.StringSliceVar(&q.nonblockingTopics, "nonblocking-topics", nil, "those of --topics whose messages the queue misses beyond ten times --max-length, instead of failing their sends")
@@ -188,6 +190,9 @@ func (q *queueFlags) given(f *pflag.FlagSet, zero int64) (map[string]any, error)
 	}
 	if f.Changed("topics") {
 		settings["topics"] = append([]string{}, q.topics...) // nil would mean no change
+	}
+	if f.Changed("labels") {
+		settings["labels"] = append([]string{}, q.labels...)
 	}
 	if len(q.nonblockingTopics) > 0 {
 		settings["nonblocking_topics"] = q.nonblockingTopics

@@ -34,4 +34,5 @@ var settingUsages = map[string]string{
 	"limited_by":               "limiter whose limits this queue shares with others; its own limits still apply",
 	"interruptible":            "let a stop or a replacement interrupt the running job",
 	"max_schedules":            "customer schedules that the queue can have, at most MAX; 0 in a new queue",
+	"labels":                   "up to four attributes to index for searches, separated by commas; group means the group",
 }

@@ -137,6 +137,7 @@ func specialSettings(q *client.QueueDetails) (settings [][2]string) {
 	add("keep finished", cli.ShownSeconds(q.KeepFinished), q.KeepFinished > 0)
 	add("wait time", cli.ShownSeconds(q.WaitTime), q.WaitTime > 0)
 	add("max message size", cli.DataSize(q.MaxMessageBytes).String(), q.MaxMessageBytes != cli.MaxBodyBytes)
+	add("labels", strings.Join(q.Labels, ", "), len(q.Labels) > 0)
 	add("limited by", q.LimitedBy, q.LimitedBy != "")
 	number("max leased", q.MaxLeased, fsm.MaxLeasesPerQueue)
 	number("max leased per group", q.MaxLeasedPerGroup, 0)

@@ -197,6 +197,13 @@ export interface QueueSettings {
    * 0 to 1,000,000. The value 0 means that the queue takes none. Default: 0.
    */
   maxSchedules?: number;
+  /**
+   * Up to four names of attributes that the queue indexes, so that a search for their values reads
+   * no other jobs. `group` means the group. Children, follow-up jobs and compensations inherit the
+   * labels that both queues name, if the value has at most 256 bytes. An update replaces the whole
+   * list, and the queue then indexes its jobs again in the background. Default: none.
+   */
+  labels?: string[];
 }
 
 /** Options that programs may still name. */
@@ -295,6 +302,7 @@ export const settingNames = [
   "limitedBy",
   "interruptible",
   "maxSchedules",
+  "labels",
 ];
 
 /** @internal The names that `update` accepts. */

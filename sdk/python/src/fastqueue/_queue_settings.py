@@ -145,6 +145,11 @@ class QueueSettings(TypedDict, total=False):
     max_schedules: int
     """The number of customer schedules that the queue can have. Lowering the limit deletes none.
     From 0 to 1,000,000. The value 0 means that the queue takes none. Default: 0."""
+    labels: Sequence[str]
+    """Up to four names of attributes that the queue indexes, so that a search for their values
+    reads no other jobs. `group` means the group. Children, follow-up jobs and compensations inherit
+    the labels that both queues name, if the value has at most 256 bytes. An update replaces the
+    whole list, and the queue then indexes its jobs again in the background. Default: none."""
 
 
 class QueueUpdate(QueueSettings, total=False):

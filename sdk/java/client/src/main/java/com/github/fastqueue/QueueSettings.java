@@ -358,6 +358,17 @@ public final class QueueSettings {
     return put("max_schedules", limit);
   }
 
+  /**
+   * Up to four names of attributes that the queue indexes, so that a search for their values reads
+   * no other jobs. {@code group} means the group. Children, follow-up jobs and compensations
+   * inherit the labels that both queues name, if the value has at most 256 bytes. An update
+   * replaces the whole list, and the queue then indexes its jobs again in the background. Default:
+   * none.
+   */
+  public QueueSettings labels(String... names) {
+    return put("labels", List.copyOf(new TreeSet<>(List.of(names))));
+  }
+
   /** Accepts only 2, and has no effect. */
   public QueueSettings edition(int edition) {
     RetiredOptions.checkEdition(edition);
