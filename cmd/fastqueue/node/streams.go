@@ -2,6 +2,7 @@ package node
 
 import (
 	"log"
+	"os"
 	"os/signal"
 	"syscall"
 
@@ -12,8 +13,8 @@ import (
 
 // protectStreams keeps a closed or blocked stream from ending or stopping the process.
 func protectStreams() {
-	signal.Ignore(syscall.SIGPIPE)
-	log.SetOutput(cli.BufferedStderr()) // some libraries use the standard logger
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // child processes would inherit signal.Ignore
+	log.SetOutput(cli.BufferedStderr())                     // some libraries use the standard logger
 }
 
 func droppedLines() prometheus.Collector {
