@@ -91,7 +91,9 @@
 //   - Upgrades: level.go has the levels, level_wire.go finds that of a command, and upgrade.go migrates the state.
 //   - Messages: message_send.go, probe.go, message_receive.go, message.go (extend, delete), message_return.go,
 //     follow_up.go, position.go (keys in the store), time.go (expiry), skip.go (test nodes)
-//     and find.go (search).
+//     and find.go (a job by its ID or key in all queues).
+//   - Searches: search.go merges the queues, and search_source.go reads one. read_turn.go lets large
+//     queries take turns.
 //   - Queues: setting.go, queue_need.go (what sends to a queue), task.go (bulk operations),
 //     schedule.go, schedule_run.go and topic_listener.go (subscribers that do not block).
 //   - Quotas: bytes.go counts the bytes of each queue, bytes_count.go adds the jobs of earlier

@@ -18,6 +18,9 @@ const (
 	MaxPeekExamined = 10_000
 	maxPeekBytes    = 32 << 20
 
+	maxSearchWork = 250_000 // of one page of a search, in small records (see search.go)
+	MaxCounted    = 10_000  // jobs after which a count stops
+
 	MaxTraceHeaderBytes = 4 << 10 // of Content.trace_header, in addition to MaxMessageBytes
 
 	MaxWorkerBytes = 128

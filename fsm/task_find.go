@@ -26,7 +26,7 @@ func (f *FSM) FindMessages(ctx context.Context, t *fsmpb.Task) (numbers []uint64
 	v := f.View()
 	defer v.Close()
 	w := &found{page: page{v: v, queue: &fsmpb.Queue{Id: t.Queue}, query: &fsmpb.PeekMessages{Filter: t.Create.Filter}}, task: t, highest: t.End - 1}
-	w.page.set = t.Set
+	w.page.set, w.page.traces = t.Set, tracesOf(t.Create.Filter)
 	w.page.discards, w.page.onlyFailed = discards(t), t.Create.Return.GetOnlyFailed()
 	for _, list := range listsOf(t.Create.Filter) {
 		lower, upper := w.page.bounds(list)
@@ -70,8 +70,7 @@ func (p *page) selects(number uint64) bool {
 	if !readsContent(f) && f.SentBeforeMs == 0 && f.SentAfterMs == 0 && f.Set == "" && f.OpenIn == 0 {
 		return true
 	}
-	content := p.v.Message(p.queue.Id, number)
-	return content != nil && p.matches(content)
+	return p.content(number) != nil
 }
 
 func (w *found) keepLowest() {

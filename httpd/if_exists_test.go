@@ -177,7 +177,7 @@ func TestFindJobs(t *testing.T) {
 	a.expect("GET", "/v1/jobs?key=other", "", 200, `{"jobs":[]}`)
 	a.as(a.keyWith("look *", "send q", "receive s"), func() { a.shows(find("key=order+1"), `{"jobs":[{"Queue":"s"}]}`) })
 	for query, detail := range map[string]string{
-		"": "key must be given", "key=k&id=1": "not both", "key=": "key must be 1 to", "key=%00": "key must be 1 to",
+		"key=k&id=1": "not both", "key=": "key must be 1 to", "key=%00": "key must be 1 to",
 		"id=x": "id must be the ID", "id=0": "id must be the ID", "id=1&group=g": "group must be given only with key",
 		"key=k&group=": "group must be 1 to", "key=k&after=a+b": "after must", "key=k&limit=1": "not a parameter",
 	} {

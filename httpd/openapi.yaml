@@ -934,21 +934,34 @@ paths:
     get:
       operationId: findJobs
       tags: [Messages]
-      summary: Find a job in all queues
+      summary: Find or count jobs in all queues
       description: |
-        Looks for a key or an ID in each queue in which you could peek the job. A key finds at most one job in each queue, as
-        `PeekMessage` with `Ended` does.
+        Searches the open and finished jobs of the queues on which you have the `receive` permission, from oldest to newest.
+        Repeat the request with `after` until the response has no `next`. A job that matches for the whole time comes exactly once, even
+        if it changes its state or its queue between two pages. The setting `labels` lets a search use an index instead of a scan.
+
+        With `key` or `id`, it instead looks for that job in each queue in which you could peek it, in the order of the queues' names,
+        and takes only `group` and `after`. A key finds at most one job in each queue, as `PeekMessage` with `Ended` does.
       parameters:
-        - {name: key, in: query, description: 'The `MessageDeduplicationId`. Give this or `id`.', schema: {type: string}}
-        - {name: group, in: query, description: 'The group of `key`, for queues with `deduplicate_per_group`.', schema: {type: string}}
-        - {name: id, in: query, description: The `MessageId`., schema: {type: string}}
+        - name: filter
+          in: query
+          description: 'A `MessageFilter` as JSON, such as `{"Attributes":{"order":"4711"}}`. The state `open` leaves out finished jobs.'
+          schema: {type: string}
+        - {name: group, in: query, description: 'The group of the jobs. With `key`, the group of the key in queues with `deduplicate_per_group`.', schema: {type: string}}
+        - {name: prefix, in: query, description: Searches only the queues whose names begin with this text., schema: {type: string}}
+        - {name: queue, in: query, description: 'Searches only this queue, instead of `prefix`.', schema: {type: string}}
+        - {name: limit, in: query, description: The most jobs in the response., schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
+        - {name: count, in: query, description: 'Counts the jobs instead of returning them. Add up the counts of all pages.', schema: {type: string, enum: ['true', 'false']}}
+        - {name: key, in: query, description: The `MessageDeduplicationId` of one job., schema: {type: string}}
+        - {name: id, in: query, description: The `MessageId` of one job., schema: {type: string}}
         - {name: after, in: query, description: The `next` of the previous response., schema: {type: string}}
       responses:
         '200':
-          description: The jobs, in the order of the names of their queues.
+          description: One page of jobs or of counts.
           content:
             application/json:
-              schema: {$ref: '#/components/schemas/FoundJobs'}
+              schema:
+                oneOf: [{$ref: '#/components/schemas/FoundJobs'}, {$ref: '#/components/schemas/CountedJobs'}]
               example:
                 jobs:
                   - MessageId: 00000000-0000-0000-0000-000000000007
@@ -964,6 +977,8 @@ paths:
                     Failures: []
         '400': {$ref: '#/components/responses/InvalidRequest'}
         '401': {$ref: '#/components/responses/Unauthenticated'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '404': {$ref: '#/components/responses/QueueNotFound'}
         default: {$ref: '#/components/responses/Error'}
 
   /v1/stream:
@@ -4342,8 +4357,10 @@ components:
       properties:
         State:
           type: string
-          enum: [ready, delayed, leased, dead, done, cancelled, expired, finished, any]
-          description: '`finished` is `done`, `cancelled` or `expired`. Finished jobs match only these four, and can be returned only with `Rerun`.'
+          enum: [ready, delayed, leased, dead, done, cancelled, expired, finished, open, any]
+          description: |
+            `finished` is `done`, `cancelled` or `expired`, and `open` is every other state. Finished jobs can be returned only with `Rerun`.
+            With `any` or without a state, they match only in `GET /v1/jobs`.
         MessageGroupId: {type: string, minLength: 1, description: The group of the message.}
         Worker: {type: string, minLength: 1, description: The worker that received the message last.}
         Error:
@@ -4458,7 +4475,8 @@ components:
           type: string
           description: |
             There may be more messages. Send this as `After` to get them. A request examines up to 10,000 messages, so
-            `Messages` can be empty.
+            `Messages` can be empty. A message that changes its state between two pages changes its place in this order.
+            To list each job of a busy queue exactly once, use `GET /v1/jobs` with `queue`.
     PeekedOutput:
       type: object
       required: [Messages]
@@ -4498,8 +4516,18 @@ components:
         next:
           type: string
           description: |
-            There are more queues. Send this as `after`. A request examines up to 10,000 queues and returns about 1 MiB, so `jobs`
-            can be empty.
+            The search is not complete, even if `jobs` is empty. Send this as `after`. A request returns about 1 MiB, and scans
+            about 250,000 small jobs. For a key or an ID, it examines up to 10,000 queues.
+    CountedJobs:
+      type: object
+      required: [counts]
+      properties:
+        counts:
+          type: object
+          description: The jobs of this page by queue and state, without zeros.
+          additionalProperties: {type: object, additionalProperties: {type: integer}}
+        next: {type: string, description: The count is not complete. Send this as `after`.}
+        more: {type: boolean, description: 'The count has stopped at 10,000 jobs in all pages together, and there may be more.'}
     PeekedMessage:
       type: object
       required: [MessageId, Body, Attributes, State, Since, Attempts, Priority, Failures]

@@ -43,7 +43,7 @@ var responseTypes = map[string]any{
 	"AuditRecords": auditList{}, "AuditRecord": auditView{}, "Liveness": liveness{}, "Readiness": readiness{}, "ReturnedMessage": wire.ReturnedMessage{},
 	"Schedules": scheduleList{}, "Schedule": scheduleView{}, "DeletedMessage": deletedMessage{}, "Sets": setList{}, "Set": setView{},
 	"Workers": workerList{}, "Worker": workerView{}, "MissingNode": cluster.MissingNode{},
-	"Callers": callerUsageList{}, "CallerUsage": callerUsageView{},
+	"Callers": callerUsageList{}, "CallerUsage": callerUsageView{}, "CountedJobs": wire.CountedJobs{},
 	"WorkerProcesses": processList{}, "WorkerProcess": processView{}, "WorkerQueue": cluster.ProcessQueue{}, "FoundJobs": foundJobs{},
 	"Issuers": issuerList{}, "Issuer": issuerView{}, "IssuerRule": issuerRule{}, "Quotas": quotaList{}, "Quota": quotaView{},
 	"StartedTask": startedTask{}, "History": sampleList{}, "Sample": sampleView{}, "Release": releaseView{},

@@ -30,7 +30,7 @@ func TestSelfRegisteredUsersSeeOnlyTheirQueues(t *testing.T) {
 	fill("private")
 	a.as(a.stranger("producer"), func() { fill("shared") })
 	a.token = a.stranger("consumer")
-	for _, path := range []string{"/v1/queues", "/v1/schedules", "/v1/sets", "/v1/tasks", "/v1/jobs?key=k"} {
+	for _, path := range []string{"/v1/queues", "/v1/schedules", "/v1/sets", "/v1/tasks", "/v1/jobs?key=k", "/v1/jobs", "/v1/jobs?count=true"} {
 		if got := a.must("GET", path, "").body; !strings.Contains(got, "shared") || strings.Contains(got, "private") {
 			t.Errorf("%s: %s", path, got)
 		}

@@ -3072,6 +3072,7 @@ type Query struct {
 	//	*Query_ListQuotas
 	//	*Query_ListCustomerSchedules
 	//	*Query_CountLosses
+	//	*Query_SearchJobs
 	Op            isQuery_Op `protobuf_oneof:"op"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3344,6 +3345,15 @@ func (x *Query) GetCountLosses() *CountLosses {
 	return nil
 }
 
+func (x *Query) GetSearchJobs() *SearchJobs {
+	if x != nil {
+		if x, ok := x.Op.(*Query_SearchJobs); ok {
+			return x.SearchJobs
+		}
+	}
+	return nil
+}
+
 type isQuery_Op interface {
 	isQuery_Op()
 }
@@ -3444,6 +3454,10 @@ type Query_CountLosses struct {
 	CountLosses *CountLosses `protobuf:"bytes,32,opt,name=count_losses,json=countLosses,proto3,oneof"`
 }
 
+type Query_SearchJobs struct {
+	SearchJobs *SearchJobs `protobuf:"bytes,50,opt,name=search_jobs,json=searchJobs,proto3,oneof"`
+}
+
 func (*Query_GetUser) isQuery_Op() {}
 
 func (*Query_ListQueues) isQuery_Op() {}
@@ -3491,6 +3505,8 @@ func (*Query_ListQuotas) isQuery_Op() {}
 func (*Query_ListCustomerSchedules) isQuery_Op() {}
 
 func (*Query_CountLosses) isQuery_Op() {}
+
+func (*Query_SearchJobs) isQuery_Op() {}
 
 type GetUser struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4815,6 +4831,219 @@ func (x *FoundJobs) GetNext() string {
 	return ""
 }
 
+// SearchJobs reads or counts the jobs of many queues in the order of their numbers. See fsm/search.go.
+type SearchJobs struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Filter        *MessageFilter         `protobuf:"bytes,1,opt,name=filter,proto3" json:"filter,omitempty"`
+	WithFinished  bool                   `protobuf:"varint,2,opt,name=with_finished,json=withFinished,proto3" json:"with_finished,omitempty"` // a filter without a state also matches finished jobs
+	Prefix        string                 `protobuf:"bytes,3,opt,name=prefix,proto3" json:"prefix,omitempty"`                                  // of the names of the queues
+	Queue         string                 `protobuf:"bytes,4,opt,name=queue,proto3" json:"queue,omitempty"`                                    // the only queue, instead of prefix
+	After         uint64                 `protobuf:"varint,5,opt,name=after,proto3" json:"after,omitempty"`                                   // SearchResult.next of the previous page
+	Limit         uint32                 `protobuf:"varint,6,opt,name=limit,proto3" json:"limit,omitempty"`                                   // jobs to read or count
+	Count         bool                   `protobuf:"varint,7,opt,name=count,proto3" json:"count,omitempty"`                                   // asks for counts instead of jobs
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SearchJobs) Reset() {
+	*x = SearchJobs{}
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[70]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SearchJobs) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SearchJobs) ProtoMessage() {}
+
+func (x *SearchJobs) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[70]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SearchJobs.ProtoReflect.Descriptor instead.
+func (*SearchJobs) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{70}
+}
+
+func (x *SearchJobs) GetFilter() *MessageFilter {
+	if x != nil {
+		return x.Filter
+	}
+	return nil
+}
+
+func (x *SearchJobs) GetWithFinished() bool {
+	if x != nil {
+		return x.WithFinished
+	}
+	return false
+}
+
+func (x *SearchJobs) GetPrefix() string {
+	if x != nil {
+		return x.Prefix
+	}
+	return ""
+}
+
+func (x *SearchJobs) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *SearchJobs) GetAfter() uint64 {
+	if x != nil {
+		return x.After
+	}
+	return 0
+}
+
+func (x *SearchJobs) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+func (x *SearchJobs) GetCount() bool {
+	if x != nil {
+		return x.Count
+	}
+	return false
+}
+
+type SearchResult struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Jobs          []*PeekedMessage       `protobuf:"bytes,1,rep,name=jobs,proto3" json:"jobs,omitempty"`     // each has its queue
+	Counts        []*JobCount            `protobuf:"bytes,2,rep,name=counts,proto3" json:"counts,omitempty"` // by queue name and state
+	Next          uint64                 `protobuf:"varint,3,opt,name=next,proto3" json:"next,omitempty"`    // 0: the search is complete
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SearchResult) Reset() {
+	*x = SearchResult{}
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[71]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SearchResult) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SearchResult) ProtoMessage() {}
+
+func (x *SearchResult) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[71]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SearchResult.ProtoReflect.Descriptor instead.
+func (*SearchResult) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{71}
+}
+
+func (x *SearchResult) GetJobs() []*PeekedMessage {
+	if x != nil {
+		return x.Jobs
+	}
+	return nil
+}
+
+func (x *SearchResult) GetCounts() []*JobCount {
+	if x != nil {
+		return x.Counts
+	}
+	return nil
+}
+
+func (x *SearchResult) GetNext() uint64 {
+	if x != nil {
+		return x.Next
+	}
+	return 0
+}
+
+type JobCount struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Queue         string                 `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	State         MessageState           `protobuf:"varint,2,opt,name=state,proto3,enum=fastqueue.fsm.MessageState" json:"state,omitempty"`
+	Count         uint32                 `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobCount) Reset() {
+	*x = JobCount{}
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[72]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobCount) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobCount) ProtoMessage() {}
+
+func (x *JobCount) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[72]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobCount.ProtoReflect.Descriptor instead.
+func (*JobCount) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{72}
+}
+
+func (x *JobCount) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *JobCount) GetState() MessageState {
+	if x != nil {
+		return x.State
+	}
+	return MessageState_READY
+}
+
+func (x *JobCount) GetCount() uint32 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
 // MessageFilter has the conditions that a message must meet. Empty fields are no conditions.
 type MessageFilter struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
@@ -4840,7 +5069,7 @@ type MessageFilter struct {
 
 func (x *MessageFilter) Reset() {
 	*x = MessageFilter{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[70]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4852,7 +5081,7 @@ func (x *MessageFilter) String() string {
 func (*MessageFilter) ProtoMessage() {}
 
 func (x *MessageFilter) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[70]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4865,7 +5094,7 @@ func (x *MessageFilter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MessageFilter.ProtoReflect.Descriptor instead.
 func (*MessageFilter) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{70}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *MessageFilter) GetState() MessageState {
@@ -4988,7 +5217,7 @@ type PeekPosition struct {
 
 func (x *PeekPosition) Reset() {
 	*x = PeekPosition{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[71]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5000,7 +5229,7 @@ func (x *PeekPosition) String() string {
 func (*PeekPosition) ProtoMessage() {}
 
 func (x *PeekPosition) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[71]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5013,7 +5242,7 @@ func (x *PeekPosition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeekPosition.ProtoReflect.Descriptor instead.
 func (*PeekPosition) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{71}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *PeekPosition) GetState() MessageState {
@@ -5085,6 +5314,7 @@ type QueryResult struct {
 	//	*QueryResult_Found
 	//	*QueryResult_Quotas
 	//	*QueryResult_Losses
+	//	*QueryResult_Search
 	Value         isQueryResult_Value `protobuf_oneof:"value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5092,7 +5322,7 @@ type QueryResult struct {
 
 func (x *QueryResult) Reset() {
 	*x = QueryResult{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[72]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5104,7 +5334,7 @@ func (x *QueryResult) String() string {
 func (*QueryResult) ProtoMessage() {}
 
 func (x *QueryResult) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[72]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5117,7 +5347,7 @@ func (x *QueryResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueryResult.ProtoReflect.Descriptor instead.
 func (*QueryResult) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{72}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *QueryResult) GetError() *Error {
@@ -5332,6 +5562,15 @@ func (x *QueryResult) GetLosses() *Losses {
 	return nil
 }
 
+func (x *QueryResult) GetSearch() *SearchResult {
+	if x != nil {
+		if x, ok := x.Value.(*QueryResult_Search); ok {
+			return x.Search
+		}
+	}
+	return nil
+}
+
 type isQueryResult_Value interface {
 	isQueryResult_Value()
 }
@@ -5424,6 +5663,10 @@ type QueryResult_Losses struct {
 	Losses *Losses `protobuf:"bytes,31,opt,name=losses,proto3,oneof"`
 }
 
+type QueryResult_Search struct {
+	Search *SearchResult `protobuf:"bytes,50,opt,name=search,proto3,oneof"`
+}
+
 func (*QueryResult_User) isQueryResult_Value() {}
 
 func (*QueryResult_Queues) isQueryResult_Value() {}
@@ -5468,6 +5711,8 @@ func (*QueryResult_Quotas) isQueryResult_Value() {}
 
 func (*QueryResult_Losses) isQueryResult_Value() {}
 
+func (*QueryResult_Search) isQueryResult_Value() {}
+
 type UserList struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Users         []*User                `protobuf:"bytes,1,rep,name=users,proto3" json:"users,omitempty"`
@@ -5478,7 +5723,7 @@ type UserList struct {
 
 func (x *UserList) Reset() {
 	*x = UserList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[73]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5490,7 +5735,7 @@ func (x *UserList) String() string {
 func (*UserList) ProtoMessage() {}
 
 func (x *UserList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[73]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5503,7 +5748,7 @@ func (x *UserList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserList.ProtoReflect.Descriptor instead.
 func (*UserList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{73}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *UserList) GetUsers() []*User {
@@ -5530,7 +5775,7 @@ type APIKeyList struct {
 
 func (x *APIKeyList) Reset() {
 	*x = APIKeyList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[74]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5542,7 +5787,7 @@ func (x *APIKeyList) String() string {
 func (*APIKeyList) ProtoMessage() {}
 
 func (x *APIKeyList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[74]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5555,7 +5800,7 @@ func (x *APIKeyList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use APIKeyList.ProtoReflect.Descriptor instead.
 func (*APIKeyList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{74}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *APIKeyList) GetApiKeys() []*APIKey {
@@ -5581,7 +5826,7 @@ type JoinKeyList struct {
 
 func (x *JoinKeyList) Reset() {
 	*x = JoinKeyList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[75]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5593,7 +5838,7 @@ func (x *JoinKeyList) String() string {
 func (*JoinKeyList) ProtoMessage() {}
 
 func (x *JoinKeyList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[75]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5606,7 +5851,7 @@ func (x *JoinKeyList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinKeyList.ProtoReflect.Descriptor instead.
 func (*JoinKeyList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{75}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *JoinKeyList) GetJoinKeys() []*JoinKey {
@@ -5626,7 +5871,7 @@ type TaskList struct {
 
 func (x *TaskList) Reset() {
 	*x = TaskList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[76]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5638,7 +5883,7 @@ func (x *TaskList) String() string {
 func (*TaskList) ProtoMessage() {}
 
 func (x *TaskList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[76]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5651,7 +5896,7 @@ func (x *TaskList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskList.ProtoReflect.Descriptor instead.
 func (*TaskList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{76}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *TaskList) GetTasks() []*Task {
@@ -5678,7 +5923,7 @@ type GroupList struct {
 
 func (x *GroupList) Reset() {
 	*x = GroupList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[77]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5690,7 +5935,7 @@ func (x *GroupList) String() string {
 func (*GroupList) ProtoMessage() {}
 
 func (x *GroupList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[77]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5703,7 +5948,7 @@ func (x *GroupList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupList.ProtoReflect.Descriptor instead.
 func (*GroupList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{77}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *GroupList) GetGroups() []*GroupInfo {
@@ -5735,7 +5980,7 @@ type GroupInfo struct {
 
 func (x *GroupInfo) Reset() {
 	*x = GroupInfo{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[78]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5747,7 +5992,7 @@ func (x *GroupInfo) String() string {
 func (*GroupInfo) ProtoMessage() {}
 
 func (x *GroupInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[78]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5760,7 +6005,7 @@ func (x *GroupInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupInfo.ProtoReflect.Descriptor instead.
 func (*GroupInfo) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{78}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *GroupInfo) GetName() string {
@@ -5816,7 +6061,7 @@ type ScheduleList struct {
 
 func (x *ScheduleList) Reset() {
 	*x = ScheduleList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[79]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5828,7 +6073,7 @@ func (x *ScheduleList) String() string {
 func (*ScheduleList) ProtoMessage() {}
 
 func (x *ScheduleList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[79]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5841,7 +6086,7 @@ func (x *ScheduleList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleList.ProtoReflect.Descriptor instead.
 func (*ScheduleList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{79}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *ScheduleList) GetSchedules() []*Schedule {
@@ -5889,7 +6134,7 @@ type Schedule struct {
 
 func (x *Schedule) Reset() {
 	*x = Schedule{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[80]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5901,7 +6146,7 @@ func (x *Schedule) String() string {
 func (*Schedule) ProtoMessage() {}
 
 func (x *Schedule) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[80]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5914,7 +6159,7 @@ func (x *Schedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Schedule.ProtoReflect.Descriptor instead.
 func (*Schedule) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{80}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *Schedule) GetName() string {
@@ -6025,7 +6270,7 @@ type AuditList struct {
 
 func (x *AuditList) Reset() {
 	*x = AuditList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[81]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6037,7 +6282,7 @@ func (x *AuditList) String() string {
 func (*AuditList) ProtoMessage() {}
 
 func (x *AuditList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[81]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6050,7 +6295,7 @@ func (x *AuditList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditList.ProtoReflect.Descriptor instead.
 func (*AuditList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{81}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *AuditList) GetRecords() []*AuditRecord {
@@ -6081,7 +6326,7 @@ type PeekResult struct {
 
 func (x *PeekResult) Reset() {
 	*x = PeekResult{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[82]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6093,7 +6338,7 @@ func (x *PeekResult) String() string {
 func (*PeekResult) ProtoMessage() {}
 
 func (x *PeekResult) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[82]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6106,7 +6351,7 @@ func (x *PeekResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeekResult.ProtoReflect.Descriptor instead.
 func (*PeekResult) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{82}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *PeekResult) GetMessages() []*PeekedMessage {
@@ -6163,7 +6408,7 @@ type WaitReason struct {
 
 func (x *WaitReason) Reset() {
 	*x = WaitReason{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[83]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6175,7 +6420,7 @@ func (x *WaitReason) String() string {
 func (*WaitReason) ProtoMessage() {}
 
 func (x *WaitReason) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[83]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6188,7 +6433,7 @@ func (x *WaitReason) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WaitReason.ProtoReflect.Descriptor instead.
 func (*WaitReason) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{83}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *WaitReason) GetBlocker() string {
@@ -6296,7 +6541,7 @@ type PeekedMessage struct {
 
 func (x *PeekedMessage) Reset() {
 	*x = PeekedMessage{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[84]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6308,7 +6553,7 @@ func (x *PeekedMessage) String() string {
 func (*PeekedMessage) ProtoMessage() {}
 
 func (x *PeekedMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[84]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6321,7 +6566,7 @@ func (x *PeekedMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeekedMessage.ProtoReflect.Descriptor instead.
 func (*PeekedMessage) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{84}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *PeekedMessage) GetNumber() uint64 {
@@ -6509,7 +6754,7 @@ type QueueList struct {
 
 func (x *QueueList) Reset() {
 	*x = QueueList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[85]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6521,7 +6766,7 @@ func (x *QueueList) String() string {
 func (*QueueList) ProtoMessage() {}
 
 func (x *QueueList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[85]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6534,7 +6779,7 @@ func (x *QueueList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueList.ProtoReflect.Descriptor instead.
 func (*QueueList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{85}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *QueueList) GetQueues() []*QueueInfo {
@@ -6563,7 +6808,7 @@ type Keys struct {
 
 func (x *Keys) Reset() {
 	*x = Keys{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[86]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6575,7 +6820,7 @@ func (x *Keys) String() string {
 func (*Keys) ProtoMessage() {}
 
 func (x *Keys) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[86]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6588,7 +6833,7 @@ func (x *Keys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Keys.ProtoReflect.Descriptor instead.
 func (*Keys) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{86}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *Keys) GetSigningKeys() []*SigningKey {
@@ -6658,7 +6903,7 @@ type QueueInfo struct {
 
 func (x *QueueInfo) Reset() {
 	*x = QueueInfo{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[87]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6670,7 +6915,7 @@ func (x *QueueInfo) String() string {
 func (*QueueInfo) ProtoMessage() {}
 
 func (x *QueueInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[87]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6683,7 +6928,7 @@ func (x *QueueInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueInfo.ProtoReflect.Descriptor instead.
 func (*QueueInfo) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{87}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *QueueInfo) GetName() string {
@@ -6964,7 +7209,7 @@ type LimiterInfo struct {
 
 func (x *LimiterInfo) Reset() {
 	*x = LimiterInfo{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[88]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6976,7 +7221,7 @@ func (x *LimiterInfo) String() string {
 func (*LimiterInfo) ProtoMessage() {}
 
 func (x *LimiterInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[88]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6989,7 +7234,7 @@ func (x *LimiterInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LimiterInfo.ProtoReflect.Descriptor instead.
 func (*LimiterInfo) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{88}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *LimiterInfo) GetLeased() uint64 {
@@ -7054,7 +7299,7 @@ type LimiterMember struct {
 
 func (x *LimiterMember) Reset() {
 	*x = LimiterMember{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[89]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7066,7 +7311,7 @@ func (x *LimiterMember) String() string {
 func (*LimiterMember) ProtoMessage() {}
 
 func (x *LimiterMember) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[89]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7079,7 +7324,7 @@ func (x *LimiterMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LimiterMember.ProtoReflect.Descriptor instead.
 func (*LimiterMember) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{89}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *LimiterMember) GetQueue() string {
@@ -7129,7 +7374,7 @@ type HungJobs struct {
 
 func (x *HungJobs) Reset() {
 	*x = HungJobs{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[90]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7141,7 +7386,7 @@ func (x *HungJobs) String() string {
 func (*HungJobs) ProtoMessage() {}
 
 func (x *HungJobs) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[90]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7154,7 +7399,7 @@ func (x *HungJobs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HungJobs.ProtoReflect.Descriptor instead.
 func (*HungJobs) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{90}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *HungJobs) GetCount() uint64 {
@@ -7190,7 +7435,7 @@ type Blocker struct {
 
 func (x *Blocker) Reset() {
 	*x = Blocker{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[91]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7202,7 +7447,7 @@ func (x *Blocker) String() string {
 func (*Blocker) ProtoMessage() {}
 
 func (x *Blocker) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[91]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7215,7 +7460,7 @@ func (x *Blocker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Blocker.ProtoReflect.Descriptor instead.
 func (*Blocker) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{91}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *Blocker) GetQueue() string {
@@ -7250,7 +7495,7 @@ type Subscriber struct {
 
 func (x *Subscriber) Reset() {
 	*x = Subscriber{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[92]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7262,7 +7507,7 @@ func (x *Subscriber) String() string {
 func (*Subscriber) ProtoMessage() {}
 
 func (x *Subscriber) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[92]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7275,7 +7520,7 @@ func (x *Subscriber) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subscriber.ProtoReflect.Descriptor instead.
 func (*Subscriber) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{92}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *Subscriber) GetQueue() string {
@@ -7314,7 +7559,7 @@ type QueueNeeds struct {
 
 func (x *QueueNeeds) Reset() {
 	*x = QueueNeeds{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[93]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7326,7 +7571,7 @@ func (x *QueueNeeds) String() string {
 func (*QueueNeeds) ProtoMessage() {}
 
 func (x *QueueNeeds) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[93]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7339,7 +7584,7 @@ func (x *QueueNeeds) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueNeeds.ProtoReflect.Descriptor instead.
 func (*QueueNeeds) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{93}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *QueueNeeds) GetQueues() uint32 {
@@ -7415,7 +7660,7 @@ type Task struct {
 
 func (x *Task) Reset() {
 	*x = Task{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[94]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7427,7 +7672,7 @@ func (x *Task) String() string {
 func (*Task) ProtoMessage() {}
 
 func (x *Task) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[94]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7440,7 +7685,7 @@ func (x *Task) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Task.ProtoReflect.Descriptor instead.
 func (*Task) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{94}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *Task) GetId() uint64 {
@@ -7609,7 +7854,7 @@ type Cluster struct {
 
 func (x *Cluster) Reset() {
 	*x = Cluster{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[95]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7621,7 +7866,7 @@ func (x *Cluster) String() string {
 func (*Cluster) ProtoMessage() {}
 
 func (x *Cluster) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[95]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7634,7 +7879,7 @@ func (x *Cluster) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cluster.ProtoReflect.Descriptor instead.
 func (*Cluster) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{95}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *Cluster) GetId() string {
@@ -7671,7 +7916,7 @@ type JoinKey struct {
 
 func (x *JoinKey) Reset() {
 	*x = JoinKey{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[96]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7683,7 +7928,7 @@ func (x *JoinKey) String() string {
 func (*JoinKey) ProtoMessage() {}
 
 func (x *JoinKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[96]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7696,7 +7941,7 @@ func (x *JoinKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinKey.ProtoReflect.Descriptor instead.
 func (*JoinKey) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{96}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *JoinKey) GetId() string {
@@ -7737,7 +7982,7 @@ type SigningKey struct {
 
 func (x *SigningKey) Reset() {
 	*x = SigningKey{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[97]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7749,7 +7994,7 @@ func (x *SigningKey) String() string {
 func (*SigningKey) ProtoMessage() {}
 
 func (x *SigningKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[97]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7762,7 +8007,7 @@ func (x *SigningKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SigningKey.ProtoReflect.Descriptor instead.
 func (*SigningKey) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{97}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *SigningKey) GetId() string {
@@ -7795,7 +8040,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[98]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7807,7 +8052,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[98]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7820,7 +8065,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{98}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *Member) GetId() string {
@@ -7895,7 +8140,7 @@ type User struct {
 
 func (x *User) Reset() {
 	*x = User{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[99]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7907,7 +8152,7 @@ func (x *User) String() string {
 func (*User) ProtoMessage() {}
 
 func (x *User) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[99]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7920,7 +8165,7 @@ func (x *User) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use User.ProtoReflect.Descriptor instead.
 func (*User) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{99}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *User) GetId() uint64 {
@@ -8003,7 +8248,7 @@ type APIKey struct {
 
 func (x *APIKey) Reset() {
 	*x = APIKey{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[100]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8015,7 +8260,7 @@ func (x *APIKey) String() string {
 func (*APIKey) ProtoMessage() {}
 
 func (x *APIKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[100]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8028,7 +8273,7 @@ func (x *APIKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use APIKey.ProtoReflect.Descriptor instead.
 func (*APIKey) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{100}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *APIKey) GetId() uint64 {
@@ -8135,7 +8380,7 @@ type Issuer struct {
 
 func (x *Issuer) Reset() {
 	*x = Issuer{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[101]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8147,7 +8392,7 @@ func (x *Issuer) String() string {
 func (*Issuer) ProtoMessage() {}
 
 func (x *Issuer) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[101]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8160,7 +8405,7 @@ func (x *Issuer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Issuer.ProtoReflect.Descriptor instead.
 func (*Issuer) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{101}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *Issuer) GetId() uint64 {
@@ -8252,7 +8497,7 @@ type IssuerRule struct {
 
 func (x *IssuerRule) Reset() {
 	*x = IssuerRule{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[102]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8264,7 +8509,7 @@ func (x *IssuerRule) String() string {
 func (*IssuerRule) ProtoMessage() {}
 
 func (x *IssuerRule) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[102]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8277,7 +8522,7 @@ func (x *IssuerRule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssuerRule.ProtoReflect.Descriptor instead.
 func (*IssuerRule) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{102}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *IssuerRule) GetId() uint64 {
@@ -8310,7 +8555,7 @@ type DeleteIssuer struct {
 
 func (x *DeleteIssuer) Reset() {
 	*x = DeleteIssuer{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[103]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8322,7 +8567,7 @@ func (x *DeleteIssuer) String() string {
 func (*DeleteIssuer) ProtoMessage() {}
 
 func (x *DeleteIssuer) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[103]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8335,7 +8580,7 @@ func (x *DeleteIssuer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteIssuer.ProtoReflect.Descriptor instead.
 func (*DeleteIssuer) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{103}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *DeleteIssuer) GetName() string {
@@ -8354,7 +8599,7 @@ type ListIssuers struct {
 
 func (x *ListIssuers) Reset() {
 	*x = ListIssuers{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[104]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8366,7 +8611,7 @@ func (x *ListIssuers) String() string {
 func (*ListIssuers) ProtoMessage() {}
 
 func (x *ListIssuers) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[104]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8379,7 +8624,7 @@ func (x *ListIssuers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListIssuers.ProtoReflect.Descriptor instead.
 func (*ListIssuers) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{104}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{107}
 }
 
 type IssuerList struct {
@@ -8391,7 +8636,7 @@ type IssuerList struct {
 
 func (x *IssuerList) Reset() {
 	*x = IssuerList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[105]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8403,7 +8648,7 @@ func (x *IssuerList) String() string {
 func (*IssuerList) ProtoMessage() {}
 
 func (x *IssuerList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[105]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8416,7 +8661,7 @@ func (x *IssuerList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssuerList.ProtoReflect.Descriptor instead.
 func (*IssuerList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{105}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *IssuerList) GetIssuers() []*Issuer {
@@ -8443,7 +8688,7 @@ type TokenFamily struct {
 
 func (x *TokenFamily) Reset() {
 	*x = TokenFamily{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[106]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8455,7 +8700,7 @@ func (x *TokenFamily) String() string {
 func (*TokenFamily) ProtoMessage() {}
 
 func (x *TokenFamily) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[106]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8468,7 +8713,7 @@ func (x *TokenFamily) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenFamily.ProtoReflect.Descriptor instead.
 func (*TokenFamily) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{106}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *TokenFamily) GetId() uint64 {
@@ -8538,7 +8783,7 @@ type Rotation struct {
 
 func (x *Rotation) Reset() {
 	*x = Rotation{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[107]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8550,7 +8795,7 @@ func (x *Rotation) String() string {
 func (*Rotation) ProtoMessage() {}
 
 func (x *Rotation) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[107]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8563,7 +8808,7 @@ func (x *Rotation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rotation.ProtoReflect.Descriptor instead.
 func (*Rotation) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{107}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *Rotation) GetGeneration() uint64 {
@@ -8603,7 +8848,7 @@ type AuditRecord struct {
 
 func (x *AuditRecord) Reset() {
 	*x = AuditRecord{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[108]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8615,7 +8860,7 @@ func (x *AuditRecord) String() string {
 func (*AuditRecord) ProtoMessage() {}
 
 func (x *AuditRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[108]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8628,7 +8873,7 @@ func (x *AuditRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRecord.ProtoReflect.Descriptor instead.
 func (*AuditRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{108}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *AuditRecord) GetId() uint64 {
@@ -8745,7 +8990,7 @@ type Quota struct {
 
 func (x *Quota) Reset() {
 	*x = Quota{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[109]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8757,7 +9002,7 @@ func (x *Quota) String() string {
 func (*Quota) ProtoMessage() {}
 
 func (x *Quota) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[109]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8770,7 +9015,7 @@ func (x *Quota) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Quota.ProtoReflect.Descriptor instead.
 func (*Quota) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{109}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *Quota) GetId() uint64 {
@@ -8835,7 +9080,7 @@ type PutQuota struct {
 
 func (x *PutQuota) Reset() {
 	*x = PutQuota{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[110]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8847,7 +9092,7 @@ func (x *PutQuota) String() string {
 func (*PutQuota) ProtoMessage() {}
 
 func (x *PutQuota) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[110]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8860,7 +9105,7 @@ func (x *PutQuota) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutQuota.ProtoReflect.Descriptor instead.
 func (*PutQuota) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{110}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *PutQuota) GetPrefix() string {
@@ -8900,7 +9145,7 @@ type DeleteQuota struct {
 
 func (x *DeleteQuota) Reset() {
 	*x = DeleteQuota{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[111]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8912,7 +9157,7 @@ func (x *DeleteQuota) String() string {
 func (*DeleteQuota) ProtoMessage() {}
 
 func (x *DeleteQuota) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[111]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8925,7 +9170,7 @@ func (x *DeleteQuota) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteQuota.ProtoReflect.Descriptor instead.
 func (*DeleteQuota) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{111}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *DeleteQuota) GetPrefix() string {
@@ -8944,7 +9189,7 @@ type ListQuotas struct {
 
 func (x *ListQuotas) Reset() {
 	*x = ListQuotas{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[112]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8956,7 +9201,7 @@ func (x *ListQuotas) String() string {
 func (*ListQuotas) ProtoMessage() {}
 
 func (x *ListQuotas) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[112]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8969,7 +9214,7 @@ func (x *ListQuotas) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListQuotas.ProtoReflect.Descriptor instead.
 func (*ListQuotas) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{112}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{115}
 }
 
 type QuotaInfo struct {
@@ -8988,7 +9233,7 @@ type QuotaInfo struct {
 
 func (x *QuotaInfo) Reset() {
 	*x = QuotaInfo{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[113]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9000,7 +9245,7 @@ func (x *QuotaInfo) String() string {
 func (*QuotaInfo) ProtoMessage() {}
 
 func (x *QuotaInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[113]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9013,7 +9258,7 @@ func (x *QuotaInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QuotaInfo.ProtoReflect.Descriptor instead.
 func (*QuotaInfo) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{113}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *QuotaInfo) GetPrefix() string {
@@ -9082,7 +9327,7 @@ type QuotaList struct {
 
 func (x *QuotaList) Reset() {
 	*x = QuotaList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[114]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9094,7 +9339,7 @@ func (x *QuotaList) String() string {
 func (*QuotaList) ProtoMessage() {}
 
 func (x *QuotaList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[114]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9107,7 +9352,7 @@ func (x *QuotaList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QuotaList.ProtoReflect.Descriptor instead.
 func (*QuotaList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{114}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *QuotaList) GetQuotas() []*QuotaInfo {
@@ -9395,7 +9640,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\aplanned\x18\a \x01(\tB\x04\x88\xb5\x18\aR\aplanned\x12\x1d\n" +
 	"\anext_ms\x18\b \x01(\x03B\x04\x88\xb5\x18\aR\x06nextMs\")\n" +
 	"\x11RegisteredSession\x12\x14\n" +
-	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\"\xfc\r\n" +
+	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\"\xc6\x0e\n" +
 	"\x05Query\x126\n" +
 	"\tprincipal\x18\x01 \x01(\v2\x18.fastqueue.fsm.PrincipalR\tprincipal\x12\x17\n" +
 	"\await_ms\x18\x02 \x01(\x03R\x06waitMs\x129\n" +
@@ -9430,7 +9675,9 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\vlist_quotas\x18\x1f \x01(\v2\x1f.fastqueue.fsm.admin.ListQuotasH\x00R\n" +
 	"listQuotas\x12j\n" +
 	"\x17list_customer_schedules\x18- \x01(\v2*.fastqueue.fsm.admin.ListCustomerSchedulesB\x04\x88\xb5\x18\aH\x00R\x15listCustomerSchedules\x12K\n" +
-	"\fcount_losses\x18  \x01(\v2 .fastqueue.fsm.admin.CountLossesB\x04\x88\xb5\x18\aH\x00R\vcountLossesB\x04\n" +
+	"\fcount_losses\x18  \x01(\v2 .fastqueue.fsm.admin.CountLossesB\x04\x88\xb5\x18\aH\x00R\vcountLosses\x12H\n" +
+	"\vsearch_jobs\x182 \x01(\v2\x1f.fastqueue.fsm.admin.SearchJobsB\x04\x88\xb5\x18\aH\x00R\n" +
+	"searchJobsB\x04\n" +
 	"\x02op\"\x1d\n" +
 	"\aGetUser\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"W\n" +
@@ -9525,7 +9772,24 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x05after\x18\x04 \x01(\tR\x05after\"W\n" +
 	"\tFoundJobs\x126\n" +
 	"\x04jobs\x18\x01 \x03(\v2\".fastqueue.fsm.admin.PeekedMessageR\x04jobs\x12\x12\n" +
-	"\x04next\x18\x02 \x01(\tR\x04next\"\x8b\x04\n" +
+	"\x04next\x18\x02 \x01(\tR\x04next\"\x87\x02\n" +
+	"\n" +
+	"SearchJobs\x12@\n" +
+	"\x06filter\x18\x01 \x01(\v2\".fastqueue.fsm.admin.MessageFilterB\x04\x88\xb5\x18\aR\x06filter\x12)\n" +
+	"\rwith_finished\x18\x02 \x01(\bB\x04\x88\xb5\x18\aR\fwithFinished\x12\x1c\n" +
+	"\x06prefix\x18\x03 \x01(\tB\x04\x88\xb5\x18\aR\x06prefix\x12\x1a\n" +
+	"\x05queue\x18\x04 \x01(\tB\x04\x88\xb5\x18\aR\x05queue\x12\x1a\n" +
+	"\x05after\x18\x05 \x01(\x04B\x04\x88\xb5\x18\aR\x05after\x12\x1a\n" +
+	"\x05limit\x18\x06 \x01(\rB\x04\x88\xb5\x18\aR\x05limit\x12\x1a\n" +
+	"\x05count\x18\a \x01(\bB\x04\x88\xb5\x18\aR\x05count\"\xa3\x01\n" +
+	"\fSearchResult\x12<\n" +
+	"\x04jobs\x18\x01 \x03(\v2\".fastqueue.fsm.admin.PeekedMessageB\x04\x88\xb5\x18\aR\x04jobs\x12;\n" +
+	"\x06counts\x18\x02 \x03(\v2\x1d.fastqueue.fsm.admin.JobCountB\x04\x88\xb5\x18\aR\x06counts\x12\x18\n" +
+	"\x04next\x18\x03 \x01(\x04B\x04\x88\xb5\x18\aR\x04next\"{\n" +
+	"\bJobCount\x12\x1a\n" +
+	"\x05queue\x18\x01 \x01(\tB\x04\x88\xb5\x18\aR\x05queue\x127\n" +
+	"\x05state\x18\x02 \x01(\x0e2\x1b.fastqueue.fsm.MessageStateB\x04\x88\xb5\x18\aR\x05state\x12\x1a\n" +
+	"\x05count\x18\x03 \x01(\rB\x04\x88\xb5\x18\aR\x05count\"\x8b\x04\n" +
 	"\rMessageFilter\x126\n" +
 	"\x05state\x18\x01 \x01(\x0e2\x1b.fastqueue.fsm.MessageStateH\x00R\x05state\x88\x01\x01\x12\x16\n" +
 	"\x06worker\x18\x02 \x01(\tR\x06worker\x12\x14\n" +
@@ -9553,7 +9817,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x06number\x18\x03 \x01(\x04R\x06number\x12\x14\n" +
 	"\x05group\x18\x04 \x01(\x04R\x05group\x12\x1a\n" +
 	"\bpriority\x18\x05 \x01(\x11R\bpriority\x12\x19\n" +
-	"\buntil_ms\x18\x06 \x01(\x03R\auntilMs\"\x8c\n" +
+	"\buntil_ms\x18\x06 \x01(\x03R\auntilMs\"\xcf\n" +
 	"\n" +
 	"\vQueryResult\x12*\n" +
 	"\x05error\x18\x01 \x01(\v2\x14.fastqueue.fsm.ErrorR\x05error\x12/\n" +
@@ -9580,7 +9844,8 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\aissuers\x18\x1c \x01(\v2\x1f.fastqueue.fsm.admin.IssuerListH\x00R\aissuers\x126\n" +
 	"\x05found\x18\x1d \x01(\v2\x1e.fastqueue.fsm.admin.FoundJobsH\x00R\x05found\x128\n" +
 	"\x06quotas\x18\x1e \x01(\v2\x1e.fastqueue.fsm.admin.QuotaListH\x00R\x06quotas\x12;\n" +
-	"\x06losses\x18\x1f \x01(\v2\x1b.fastqueue.fsm.admin.LossesB\x04\x88\xb5\x18\aH\x00R\x06lossesB\a\n" +
+	"\x06losses\x18\x1f \x01(\v2\x1b.fastqueue.fsm.admin.LossesB\x04\x88\xb5\x18\aH\x00R\x06losses\x12A\n" +
+	"\x06search\x182 \x01(\v2!.fastqueue.fsm.admin.SearchResultB\x04\x88\xb5\x18\aH\x00R\x06searchB\a\n" +
 	"\x05value\"O\n" +
 	"\bUserList\x12/\n" +
 	"\x05users\x18\x01 \x03(\v2\x19.fastqueue.fsm.admin.UserR\x05users\x12\x12\n" +
@@ -9969,7 +10234,7 @@ func file_fsm_fsmpb_admin_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_fsmpb_admin_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_fsm_fsmpb_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 115)
+var file_fsm_fsmpb_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 118)
 var file_fsm_fsmpb_admin_proto_goTypes = []any{
 	(TaskStatus)(0),                 // 0: fastqueue.fsm.admin.TaskStatus
 	(*RegisterSession)(nil),         // 1: fastqueue.fsm.admin.RegisterSession
@@ -10042,109 +10307,112 @@ var file_fsm_fsmpb_admin_proto_goTypes = []any{
 	(*PeekMessages)(nil),            // 68: fastqueue.fsm.admin.PeekMessages
 	(*FindJobs)(nil),                // 69: fastqueue.fsm.admin.FindJobs
 	(*FoundJobs)(nil),               // 70: fastqueue.fsm.admin.FoundJobs
-	(*MessageFilter)(nil),           // 71: fastqueue.fsm.admin.MessageFilter
-	(*PeekPosition)(nil),            // 72: fastqueue.fsm.admin.PeekPosition
-	(*QueryResult)(nil),             // 73: fastqueue.fsm.admin.QueryResult
-	(*UserList)(nil),                // 74: fastqueue.fsm.admin.UserList
-	(*APIKeyList)(nil),              // 75: fastqueue.fsm.admin.APIKeyList
-	(*JoinKeyList)(nil),             // 76: fastqueue.fsm.admin.JoinKeyList
-	(*TaskList)(nil),                // 77: fastqueue.fsm.admin.TaskList
-	(*GroupList)(nil),               // 78: fastqueue.fsm.admin.GroupList
-	(*GroupInfo)(nil),               // 79: fastqueue.fsm.admin.GroupInfo
-	(*ScheduleList)(nil),            // 80: fastqueue.fsm.admin.ScheduleList
-	(*Schedule)(nil),                // 81: fastqueue.fsm.admin.Schedule
-	(*AuditList)(nil),               // 82: fastqueue.fsm.admin.AuditList
-	(*PeekResult)(nil),              // 83: fastqueue.fsm.admin.PeekResult
-	(*WaitReason)(nil),              // 84: fastqueue.fsm.admin.WaitReason
-	(*PeekedMessage)(nil),           // 85: fastqueue.fsm.admin.PeekedMessage
-	(*QueueList)(nil),               // 86: fastqueue.fsm.admin.QueueList
-	(*Keys)(nil),                    // 87: fastqueue.fsm.admin.Keys
-	(*QueueInfo)(nil),               // 88: fastqueue.fsm.admin.QueueInfo
-	(*LimiterInfo)(nil),             // 89: fastqueue.fsm.admin.LimiterInfo
-	(*LimiterMember)(nil),           // 90: fastqueue.fsm.admin.LimiterMember
-	(*HungJobs)(nil),                // 91: fastqueue.fsm.admin.HungJobs
-	(*Blocker)(nil),                 // 92: fastqueue.fsm.admin.Blocker
-	(*Subscriber)(nil),              // 93: fastqueue.fsm.admin.Subscriber
-	(*QueueNeeds)(nil),              // 94: fastqueue.fsm.admin.QueueNeeds
-	(*Task)(nil),                    // 95: fastqueue.fsm.admin.Task
-	(*Cluster)(nil),                 // 96: fastqueue.fsm.admin.Cluster
-	(*JoinKey)(nil),                 // 97: fastqueue.fsm.admin.JoinKey
-	(*SigningKey)(nil),              // 98: fastqueue.fsm.admin.SigningKey
-	(*Member)(nil),                  // 99: fastqueue.fsm.admin.Member
-	(*User)(nil),                    // 100: fastqueue.fsm.admin.User
-	(*APIKey)(nil),                  // 101: fastqueue.fsm.admin.APIKey
-	(*Issuer)(nil),                  // 102: fastqueue.fsm.admin.Issuer
-	(*IssuerRule)(nil),              // 103: fastqueue.fsm.admin.IssuerRule
-	(*DeleteIssuer)(nil),            // 104: fastqueue.fsm.admin.DeleteIssuer
-	(*ListIssuers)(nil),             // 105: fastqueue.fsm.admin.ListIssuers
-	(*IssuerList)(nil),              // 106: fastqueue.fsm.admin.IssuerList
-	(*TokenFamily)(nil),             // 107: fastqueue.fsm.admin.TokenFamily
-	(*Rotation)(nil),                // 108: fastqueue.fsm.admin.Rotation
-	(*AuditRecord)(nil),             // 109: fastqueue.fsm.admin.AuditRecord
-	(*Quota)(nil),                   // 110: fastqueue.fsm.admin.Quota
-	(*PutQuota)(nil),                // 111: fastqueue.fsm.admin.PutQuota
-	(*DeleteQuota)(nil),             // 112: fastqueue.fsm.admin.DeleteQuota
-	(*ListQuotas)(nil),              // 113: fastqueue.fsm.admin.ListQuotas
-	(*QuotaInfo)(nil),               // 114: fastqueue.fsm.admin.QuotaInfo
-	(*QuotaList)(nil),               // 115: fastqueue.fsm.admin.QuotaList
-	(*Right)(nil),                   // 116: fastqueue.fsm.Right
-	(*Principal)(nil),               // 117: fastqueue.fsm.Principal
-	(*QueueSettings)(nil),           // 118: fastqueue.fsm.QueueSettings
-	(*Tag)(nil),                     // 119: fastqueue.fsm.Tag
-	(*MessageReturn)(nil),           // 120: fastqueue.fsm.MessageReturn
-	(*Cancel)(nil),                  // 121: fastqueue.fsm.Cancel
-	(*SignalMessage)(nil),           // 122: fastqueue.fsm.SignalMessage
-	(*ListSets)(nil),                // 123: fastqueue.fsm.admin.ListSets
-	(*GetSet)(nil),                  // 124: fastqueue.fsm.admin.GetSet
-	(*Receipt)(nil),                 // 125: fastqueue.fsm.Receipt
-	(MessageState)(0),               // 126: fastqueue.fsm.MessageState
-	(*Attribute)(nil),               // 127: fastqueue.fsm.Attribute
-	(*Error)(nil),                   // 128: fastqueue.fsm.Error
-	(*SetList)(nil),                 // 129: fastqueue.fsm.admin.SetList
-	(*Set)(nil),                     // 130: fastqueue.fsm.admin.Set
-	(*JobPause)(nil),                // 131: fastqueue.fsm.JobPause
-	(*NewMessage)(nil),              // 132: fastqueue.fsm.NewMessage
-	(*OutputChunk)(nil),             // 133: fastqueue.fsm.OutputChunk
-	(*Message)(nil),                 // 134: fastqueue.fsm.Message
-	(*Failure)(nil),                 // 135: fastqueue.fsm.Failure
-	(*Waiting)(nil),                 // 136: fastqueue.fsm.Waiting
-	(*Step)(nil),                    // 137: fastqueue.fsm.Step
-	(*Stop)(nil),                    // 138: fastqueue.fsm.Stop
-	(*Rollback)(nil),                // 139: fastqueue.fsm.Rollback
-	(*QueueTopics)(nil),             // 140: fastqueue.fsm.QueueTopics
-	(*Burst)(nil),                   // 141: fastqueue.fsm.Burst
-	(*Warning)(nil),                 // 142: fastqueue.fsm.Warning
+	(*SearchJobs)(nil),              // 71: fastqueue.fsm.admin.SearchJobs
+	(*SearchResult)(nil),            // 72: fastqueue.fsm.admin.SearchResult
+	(*JobCount)(nil),                // 73: fastqueue.fsm.admin.JobCount
+	(*MessageFilter)(nil),           // 74: fastqueue.fsm.admin.MessageFilter
+	(*PeekPosition)(nil),            // 75: fastqueue.fsm.admin.PeekPosition
+	(*QueryResult)(nil),             // 76: fastqueue.fsm.admin.QueryResult
+	(*UserList)(nil),                // 77: fastqueue.fsm.admin.UserList
+	(*APIKeyList)(nil),              // 78: fastqueue.fsm.admin.APIKeyList
+	(*JoinKeyList)(nil),             // 79: fastqueue.fsm.admin.JoinKeyList
+	(*TaskList)(nil),                // 80: fastqueue.fsm.admin.TaskList
+	(*GroupList)(nil),               // 81: fastqueue.fsm.admin.GroupList
+	(*GroupInfo)(nil),               // 82: fastqueue.fsm.admin.GroupInfo
+	(*ScheduleList)(nil),            // 83: fastqueue.fsm.admin.ScheduleList
+	(*Schedule)(nil),                // 84: fastqueue.fsm.admin.Schedule
+	(*AuditList)(nil),               // 85: fastqueue.fsm.admin.AuditList
+	(*PeekResult)(nil),              // 86: fastqueue.fsm.admin.PeekResult
+	(*WaitReason)(nil),              // 87: fastqueue.fsm.admin.WaitReason
+	(*PeekedMessage)(nil),           // 88: fastqueue.fsm.admin.PeekedMessage
+	(*QueueList)(nil),               // 89: fastqueue.fsm.admin.QueueList
+	(*Keys)(nil),                    // 90: fastqueue.fsm.admin.Keys
+	(*QueueInfo)(nil),               // 91: fastqueue.fsm.admin.QueueInfo
+	(*LimiterInfo)(nil),             // 92: fastqueue.fsm.admin.LimiterInfo
+	(*LimiterMember)(nil),           // 93: fastqueue.fsm.admin.LimiterMember
+	(*HungJobs)(nil),                // 94: fastqueue.fsm.admin.HungJobs
+	(*Blocker)(nil),                 // 95: fastqueue.fsm.admin.Blocker
+	(*Subscriber)(nil),              // 96: fastqueue.fsm.admin.Subscriber
+	(*QueueNeeds)(nil),              // 97: fastqueue.fsm.admin.QueueNeeds
+	(*Task)(nil),                    // 98: fastqueue.fsm.admin.Task
+	(*Cluster)(nil),                 // 99: fastqueue.fsm.admin.Cluster
+	(*JoinKey)(nil),                 // 100: fastqueue.fsm.admin.JoinKey
+	(*SigningKey)(nil),              // 101: fastqueue.fsm.admin.SigningKey
+	(*Member)(nil),                  // 102: fastqueue.fsm.admin.Member
+	(*User)(nil),                    // 103: fastqueue.fsm.admin.User
+	(*APIKey)(nil),                  // 104: fastqueue.fsm.admin.APIKey
+	(*Issuer)(nil),                  // 105: fastqueue.fsm.admin.Issuer
+	(*IssuerRule)(nil),              // 106: fastqueue.fsm.admin.IssuerRule
+	(*DeleteIssuer)(nil),            // 107: fastqueue.fsm.admin.DeleteIssuer
+	(*ListIssuers)(nil),             // 108: fastqueue.fsm.admin.ListIssuers
+	(*IssuerList)(nil),              // 109: fastqueue.fsm.admin.IssuerList
+	(*TokenFamily)(nil),             // 110: fastqueue.fsm.admin.TokenFamily
+	(*Rotation)(nil),                // 111: fastqueue.fsm.admin.Rotation
+	(*AuditRecord)(nil),             // 112: fastqueue.fsm.admin.AuditRecord
+	(*Quota)(nil),                   // 113: fastqueue.fsm.admin.Quota
+	(*PutQuota)(nil),                // 114: fastqueue.fsm.admin.PutQuota
+	(*DeleteQuota)(nil),             // 115: fastqueue.fsm.admin.DeleteQuota
+	(*ListQuotas)(nil),              // 116: fastqueue.fsm.admin.ListQuotas
+	(*QuotaInfo)(nil),               // 117: fastqueue.fsm.admin.QuotaInfo
+	(*QuotaList)(nil),               // 118: fastqueue.fsm.admin.QuotaList
+	(*Right)(nil),                   // 119: fastqueue.fsm.Right
+	(*Principal)(nil),               // 120: fastqueue.fsm.Principal
+	(*QueueSettings)(nil),           // 121: fastqueue.fsm.QueueSettings
+	(*Tag)(nil),                     // 122: fastqueue.fsm.Tag
+	(*MessageReturn)(nil),           // 123: fastqueue.fsm.MessageReturn
+	(*Cancel)(nil),                  // 124: fastqueue.fsm.Cancel
+	(*SignalMessage)(nil),           // 125: fastqueue.fsm.SignalMessage
+	(*ListSets)(nil),                // 126: fastqueue.fsm.admin.ListSets
+	(*GetSet)(nil),                  // 127: fastqueue.fsm.admin.GetSet
+	(*Receipt)(nil),                 // 128: fastqueue.fsm.Receipt
+	(MessageState)(0),               // 129: fastqueue.fsm.MessageState
+	(*Attribute)(nil),               // 130: fastqueue.fsm.Attribute
+	(*Error)(nil),                   // 131: fastqueue.fsm.Error
+	(*SetList)(nil),                 // 132: fastqueue.fsm.admin.SetList
+	(*Set)(nil),                     // 133: fastqueue.fsm.admin.Set
+	(*JobPause)(nil),                // 134: fastqueue.fsm.JobPause
+	(*NewMessage)(nil),              // 135: fastqueue.fsm.NewMessage
+	(*OutputChunk)(nil),             // 136: fastqueue.fsm.OutputChunk
+	(*Message)(nil),                 // 137: fastqueue.fsm.Message
+	(*Failure)(nil),                 // 138: fastqueue.fsm.Failure
+	(*Waiting)(nil),                 // 139: fastqueue.fsm.Waiting
+	(*Step)(nil),                    // 140: fastqueue.fsm.Step
+	(*Stop)(nil),                    // 141: fastqueue.fsm.Stop
+	(*Rollback)(nil),                // 142: fastqueue.fsm.Rollback
+	(*QueueTopics)(nil),             // 143: fastqueue.fsm.QueueTopics
+	(*Burst)(nil),                   // 144: fastqueue.fsm.Burst
+	(*Warning)(nil),                 // 145: fastqueue.fsm.Warning
 }
 var file_fsm_fsmpb_admin_proto_depIdxs = []int32{
-	96,  // 0: fastqueue.fsm.admin.InitCluster.cluster:type_name -> fastqueue.fsm.admin.Cluster
-	87,  // 1: fastqueue.fsm.admin.InitCluster.keys:type_name -> fastqueue.fsm.admin.Keys
-	99,  // 2: fastqueue.fsm.admin.InitCluster.member:type_name -> fastqueue.fsm.admin.Member
-	99,  // 3: fastqueue.fsm.admin.PutMember.member:type_name -> fastqueue.fsm.admin.Member
-	116, // 4: fastqueue.fsm.admin.Authorize.right:type_name -> fastqueue.fsm.Right
-	97,  // 5: fastqueue.fsm.admin.PutJoinKey.join_key:type_name -> fastqueue.fsm.admin.JoinKey
-	98,  // 6: fastqueue.fsm.admin.RotateKeys.signing_key:type_name -> fastqueue.fsm.admin.SigningKey
-	97,  // 7: fastqueue.fsm.admin.RotateKeys.join_key:type_name -> fastqueue.fsm.admin.JoinKey
-	116, // 8: fastqueue.fsm.admin.RegisterUser.can:type_name -> fastqueue.fsm.Right
-	117, // 9: fastqueue.fsm.admin.Login.user:type_name -> fastqueue.fsm.Principal
-	117, // 10: fastqueue.fsm.admin.ChangePassword.user:type_name -> fastqueue.fsm.Principal
-	117, // 11: fastqueue.fsm.admin.DeleteUser.user:type_name -> fastqueue.fsm.Principal
-	116, // 12: fastqueue.fsm.admin.SetRights.can:type_name -> fastqueue.fsm.Right
-	116, // 13: fastqueue.fsm.admin.CreateAPIKey.can:type_name -> fastqueue.fsm.Right
-	116, // 14: fastqueue.fsm.admin.UpdateAPIKey.can:type_name -> fastqueue.fsm.Right
-	118, // 15: fastqueue.fsm.admin.CreateQueue.settings:type_name -> fastqueue.fsm.QueueSettings
-	119, // 16: fastqueue.fsm.admin.UpdateQueue.tags:type_name -> fastqueue.fsm.Tag
-	119, // 17: fastqueue.fsm.admin.UpdateQueue.sqs_attributes:type_name -> fastqueue.fsm.Tag
+	99,  // 0: fastqueue.fsm.admin.InitCluster.cluster:type_name -> fastqueue.fsm.admin.Cluster
+	90,  // 1: fastqueue.fsm.admin.InitCluster.keys:type_name -> fastqueue.fsm.admin.Keys
+	102, // 2: fastqueue.fsm.admin.InitCluster.member:type_name -> fastqueue.fsm.admin.Member
+	102, // 3: fastqueue.fsm.admin.PutMember.member:type_name -> fastqueue.fsm.admin.Member
+	119, // 4: fastqueue.fsm.admin.Authorize.right:type_name -> fastqueue.fsm.Right
+	100, // 5: fastqueue.fsm.admin.PutJoinKey.join_key:type_name -> fastqueue.fsm.admin.JoinKey
+	101, // 6: fastqueue.fsm.admin.RotateKeys.signing_key:type_name -> fastqueue.fsm.admin.SigningKey
+	100, // 7: fastqueue.fsm.admin.RotateKeys.join_key:type_name -> fastqueue.fsm.admin.JoinKey
+	119, // 8: fastqueue.fsm.admin.RegisterUser.can:type_name -> fastqueue.fsm.Right
+	120, // 9: fastqueue.fsm.admin.Login.user:type_name -> fastqueue.fsm.Principal
+	120, // 10: fastqueue.fsm.admin.ChangePassword.user:type_name -> fastqueue.fsm.Principal
+	120, // 11: fastqueue.fsm.admin.DeleteUser.user:type_name -> fastqueue.fsm.Principal
+	119, // 12: fastqueue.fsm.admin.SetRights.can:type_name -> fastqueue.fsm.Right
+	119, // 13: fastqueue.fsm.admin.CreateAPIKey.can:type_name -> fastqueue.fsm.Right
+	119, // 14: fastqueue.fsm.admin.UpdateAPIKey.can:type_name -> fastqueue.fsm.Right
+	121, // 15: fastqueue.fsm.admin.CreateQueue.settings:type_name -> fastqueue.fsm.QueueSettings
+	122, // 16: fastqueue.fsm.admin.UpdateQueue.tags:type_name -> fastqueue.fsm.Tag
+	122, // 17: fastqueue.fsm.admin.UpdateQueue.sqs_attributes:type_name -> fastqueue.fsm.Tag
 	27,  // 18: fastqueue.fsm.admin.UpdateQueue.topics:type_name -> fastqueue.fsm.admin.TopicList
 	28,  // 19: fastqueue.fsm.admin.UpdateQueue.labels:type_name -> fastqueue.fsm.admin.LabelList
-	71,  // 20: fastqueue.fsm.admin.CreateTask.filter:type_name -> fastqueue.fsm.admin.MessageFilter
-	120, // 21: fastqueue.fsm.admin.CreateTask.return:type_name -> fastqueue.fsm.MessageReturn
-	121, // 22: fastqueue.fsm.admin.CreateTask.cancel:type_name -> fastqueue.fsm.Cancel
-	122, // 23: fastqueue.fsm.admin.CreateTask.stop:type_name -> fastqueue.fsm.SignalMessage
-	81,  // 24: fastqueue.fsm.admin.CreateSchedule.schedule:type_name -> fastqueue.fsm.admin.Schedule
-	81,  // 25: fastqueue.fsm.admin.UpdateSchedule.schedule:type_name -> fastqueue.fsm.admin.Schedule
-	81,  // 26: fastqueue.fsm.admin.PutCustomerSchedule.schedule:type_name -> fastqueue.fsm.admin.Schedule
+	74,  // 20: fastqueue.fsm.admin.CreateTask.filter:type_name -> fastqueue.fsm.admin.MessageFilter
+	123, // 21: fastqueue.fsm.admin.CreateTask.return:type_name -> fastqueue.fsm.MessageReturn
+	124, // 22: fastqueue.fsm.admin.CreateTask.cancel:type_name -> fastqueue.fsm.Cancel
+	125, // 23: fastqueue.fsm.admin.CreateTask.stop:type_name -> fastqueue.fsm.SignalMessage
+	84,  // 24: fastqueue.fsm.admin.CreateSchedule.schedule:type_name -> fastqueue.fsm.admin.Schedule
+	84,  // 25: fastqueue.fsm.admin.UpdateSchedule.schedule:type_name -> fastqueue.fsm.admin.Schedule
+	84,  // 26: fastqueue.fsm.admin.PutCustomerSchedule.schedule:type_name -> fastqueue.fsm.admin.Schedule
 	46,  // 27: fastqueue.fsm.admin.FireCustomerSchedules.firings:type_name -> fastqueue.fsm.admin.Firing
-	117, // 28: fastqueue.fsm.admin.Query.principal:type_name -> fastqueue.fsm.Principal
+	120, // 28: fastqueue.fsm.admin.Query.principal:type_name -> fastqueue.fsm.Principal
 	49,  // 29: fastqueue.fsm.admin.Query.get_user:type_name -> fastqueue.fsm.admin.GetUser
 	52,  // 30: fastqueue.fsm.admin.Query.list_queues:type_name -> fastqueue.fsm.admin.ListQueues
 	58,  // 31: fastqueue.fsm.admin.Query.get_keys:type_name -> fastqueue.fsm.admin.GetKeys
@@ -10161,101 +10429,107 @@ var file_fsm_fsmpb_admin_proto_depIdxs = []int32{
 	54,  // 42: fastqueue.fsm.admin.Query.list_schedules:type_name -> fastqueue.fsm.admin.ListSchedules
 	66,  // 43: fastqueue.fsm.admin.Query.find_api_key:type_name -> fastqueue.fsm.admin.FindAPIKey
 	50,  // 44: fastqueue.fsm.admin.Query.check_leases:type_name -> fastqueue.fsm.admin.CheckLeases
-	123, // 45: fastqueue.fsm.admin.Query.list_sets:type_name -> fastqueue.fsm.admin.ListSets
-	124, // 46: fastqueue.fsm.admin.Query.get_set:type_name -> fastqueue.fsm.admin.GetSet
-	105, // 47: fastqueue.fsm.admin.Query.list_issuers:type_name -> fastqueue.fsm.admin.ListIssuers
+	126, // 45: fastqueue.fsm.admin.Query.list_sets:type_name -> fastqueue.fsm.admin.ListSets
+	127, // 46: fastqueue.fsm.admin.Query.get_set:type_name -> fastqueue.fsm.admin.GetSet
+	108, // 47: fastqueue.fsm.admin.Query.list_issuers:type_name -> fastqueue.fsm.admin.ListIssuers
 	56,  // 48: fastqueue.fsm.admin.Query.check_schedule_name:type_name -> fastqueue.fsm.admin.CheckScheduleName
 	69,  // 49: fastqueue.fsm.admin.Query.find_jobs:type_name -> fastqueue.fsm.admin.FindJobs
-	113, // 50: fastqueue.fsm.admin.Query.list_quotas:type_name -> fastqueue.fsm.admin.ListQuotas
+	116, // 50: fastqueue.fsm.admin.Query.list_quotas:type_name -> fastqueue.fsm.admin.ListQuotas
 	55,  // 51: fastqueue.fsm.admin.Query.list_customer_schedules:type_name -> fastqueue.fsm.admin.ListCustomerSchedules
 	32,  // 52: fastqueue.fsm.admin.Query.count_losses:type_name -> fastqueue.fsm.admin.CountLosses
-	125, // 53: fastqueue.fsm.admin.CheckLeases.receipts:type_name -> fastqueue.fsm.Receipt
-	119, // 54: fastqueue.fsm.admin.ListQueues.tag:type_name -> fastqueue.fsm.Tag
-	116, // 55: fastqueue.fsm.admin.CheckPrincipal.right:type_name -> fastqueue.fsm.Right
-	116, // 56: fastqueue.fsm.admin.Caller.can:type_name -> fastqueue.fsm.Right
-	71,  // 57: fastqueue.fsm.admin.PeekMessages.filter:type_name -> fastqueue.fsm.admin.MessageFilter
-	72,  // 58: fastqueue.fsm.admin.PeekMessages.after:type_name -> fastqueue.fsm.admin.PeekPosition
-	85,  // 59: fastqueue.fsm.admin.FoundJobs.jobs:type_name -> fastqueue.fsm.admin.PeekedMessage
-	126, // 60: fastqueue.fsm.admin.MessageFilter.state:type_name -> fastqueue.fsm.MessageState
-	127, // 61: fastqueue.fsm.admin.MessageFilter.attributes:type_name -> fastqueue.fsm.Attribute
-	126, // 62: fastqueue.fsm.admin.PeekPosition.state:type_name -> fastqueue.fsm.MessageState
-	128, // 63: fastqueue.fsm.admin.QueryResult.error:type_name -> fastqueue.fsm.Error
-	100, // 64: fastqueue.fsm.admin.QueryResult.user:type_name -> fastqueue.fsm.admin.User
-	86,  // 65: fastqueue.fsm.admin.QueryResult.queues:type_name -> fastqueue.fsm.admin.QueueList
-	87,  // 66: fastqueue.fsm.admin.QueryResult.keys:type_name -> fastqueue.fsm.admin.Keys
-	88,  // 67: fastqueue.fsm.admin.QueryResult.queue:type_name -> fastqueue.fsm.admin.QueueInfo
-	74,  // 68: fastqueue.fsm.admin.QueryResult.users:type_name -> fastqueue.fsm.admin.UserList
-	75,  // 69: fastqueue.fsm.admin.QueryResult.api_keys:type_name -> fastqueue.fsm.admin.APIKeyList
-	76,  // 70: fastqueue.fsm.admin.QueryResult.join_keys:type_name -> fastqueue.fsm.admin.JoinKeyList
-	83,  // 71: fastqueue.fsm.admin.QueryResult.peek:type_name -> fastqueue.fsm.admin.PeekResult
-	77,  // 72: fastqueue.fsm.admin.QueryResult.tasks:type_name -> fastqueue.fsm.admin.TaskList
-	61,  // 73: fastqueue.fsm.admin.QueryResult.caller:type_name -> fastqueue.fsm.admin.Caller
-	82,  // 74: fastqueue.fsm.admin.QueryResult.audit:type_name -> fastqueue.fsm.admin.AuditList
-	78,  // 75: fastqueue.fsm.admin.QueryResult.groups:type_name -> fastqueue.fsm.admin.GroupList
-	80,  // 76: fastqueue.fsm.admin.QueryResult.schedules:type_name -> fastqueue.fsm.admin.ScheduleList
-	101, // 77: fastqueue.fsm.admin.QueryResult.api_key:type_name -> fastqueue.fsm.admin.APIKey
-	51,  // 78: fastqueue.fsm.admin.QueryResult.lost_leases:type_name -> fastqueue.fsm.admin.LostLeases
-	129, // 79: fastqueue.fsm.admin.QueryResult.sets:type_name -> fastqueue.fsm.admin.SetList
-	130, // 80: fastqueue.fsm.admin.QueryResult.set:type_name -> fastqueue.fsm.admin.Set
-	106, // 81: fastqueue.fsm.admin.QueryResult.issuers:type_name -> fastqueue.fsm.admin.IssuerList
-	70,  // 82: fastqueue.fsm.admin.QueryResult.found:type_name -> fastqueue.fsm.admin.FoundJobs
-	115, // 83: fastqueue.fsm.admin.QueryResult.quotas:type_name -> fastqueue.fsm.admin.QuotaList
-	33,  // 84: fastqueue.fsm.admin.QueryResult.losses:type_name -> fastqueue.fsm.admin.Losses
-	100, // 85: fastqueue.fsm.admin.UserList.users:type_name -> fastqueue.fsm.admin.User
-	101, // 86: fastqueue.fsm.admin.APIKeyList.api_keys:type_name -> fastqueue.fsm.admin.APIKey
-	97,  // 87: fastqueue.fsm.admin.JoinKeyList.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
-	95,  // 88: fastqueue.fsm.admin.TaskList.tasks:type_name -> fastqueue.fsm.admin.Task
-	79,  // 89: fastqueue.fsm.admin.GroupList.groups:type_name -> fastqueue.fsm.admin.GroupInfo
-	131, // 90: fastqueue.fsm.admin.GroupInfo.pause:type_name -> fastqueue.fsm.JobPause
-	81,  // 91: fastqueue.fsm.admin.ScheduleList.schedules:type_name -> fastqueue.fsm.admin.Schedule
-	132, // 92: fastqueue.fsm.admin.Schedule.message:type_name -> fastqueue.fsm.NewMessage
-	109, // 93: fastqueue.fsm.admin.AuditList.records:type_name -> fastqueue.fsm.admin.AuditRecord
-	85,  // 94: fastqueue.fsm.admin.PeekResult.messages:type_name -> fastqueue.fsm.admin.PeekedMessage
-	72,  // 95: fastqueue.fsm.admin.PeekResult.next:type_name -> fastqueue.fsm.admin.PeekPosition
-	84,  // 96: fastqueue.fsm.admin.PeekResult.why:type_name -> fastqueue.fsm.admin.WaitReason
-	133, // 97: fastqueue.fsm.admin.PeekResult.output:type_name -> fastqueue.fsm.OutputChunk
-	126, // 98: fastqueue.fsm.admin.WaitReason.job_state:type_name -> fastqueue.fsm.MessageState
-	88,  // 99: fastqueue.fsm.admin.WaitReason.queue:type_name -> fastqueue.fsm.admin.QueueInfo
-	134, // 100: fastqueue.fsm.admin.PeekedMessage.message:type_name -> fastqueue.fsm.Message
-	126, // 101: fastqueue.fsm.admin.PeekedMessage.state:type_name -> fastqueue.fsm.MessageState
-	135, // 102: fastqueue.fsm.admin.PeekedMessage.failures:type_name -> fastqueue.fsm.Failure
-	136, // 103: fastqueue.fsm.admin.PeekedMessage.waiting:type_name -> fastqueue.fsm.Waiting
-	137, // 104: fastqueue.fsm.admin.PeekedMessage.steps:type_name -> fastqueue.fsm.Step
-	138, // 105: fastqueue.fsm.admin.PeekedMessage.stop:type_name -> fastqueue.fsm.Stop
-	139, // 106: fastqueue.fsm.admin.PeekedMessage.rollback:type_name -> fastqueue.fsm.Rollback
-	88,  // 107: fastqueue.fsm.admin.QueueList.queues:type_name -> fastqueue.fsm.admin.QueueInfo
-	98,  // 108: fastqueue.fsm.admin.Keys.signing_keys:type_name -> fastqueue.fsm.admin.SigningKey
-	97,  // 109: fastqueue.fsm.admin.Keys.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
-	118, // 110: fastqueue.fsm.admin.QueueInfo.settings:type_name -> fastqueue.fsm.QueueSettings
-	94,  // 111: fastqueue.fsm.admin.QueueInfo.needed_by:type_name -> fastqueue.fsm.admin.QueueNeeds
-	140, // 112: fastqueue.fsm.admin.QueueInfo.topics:type_name -> fastqueue.fsm.QueueTopics
-	93,  // 113: fastqueue.fsm.admin.QueueInfo.subscribers:type_name -> fastqueue.fsm.admin.Subscriber
-	92,  // 114: fastqueue.fsm.admin.QueueInfo.blocked_by:type_name -> fastqueue.fsm.admin.Blocker
-	131, // 115: fastqueue.fsm.admin.QueueInfo.pause:type_name -> fastqueue.fsm.JobPause
-	91,  // 116: fastqueue.fsm.admin.QueueInfo.hung:type_name -> fastqueue.fsm.admin.HungJobs
-	89,  // 117: fastqueue.fsm.admin.QueueInfo.limiter:type_name -> fastqueue.fsm.admin.LimiterInfo
-	90,  // 118: fastqueue.fsm.admin.LimiterInfo.members:type_name -> fastqueue.fsm.admin.LimiterMember
-	0,   // 119: fastqueue.fsm.admin.Task.status:type_name -> fastqueue.fsm.admin.TaskStatus
-	35,  // 120: fastqueue.fsm.admin.Task.create:type_name -> fastqueue.fsm.admin.CreateTask
-	141, // 121: fastqueue.fsm.admin.Task.recent:type_name -> fastqueue.fsm.Burst
-	128, // 122: fastqueue.fsm.admin.Task.error:type_name -> fastqueue.fsm.Error
-	128, // 123: fastqueue.fsm.admin.Task.cannot_move_steps:type_name -> fastqueue.fsm.Error
-	142, // 124: fastqueue.fsm.admin.Task.warning:type_name -> fastqueue.fsm.Warning
-	116, // 125: fastqueue.fsm.admin.Task.can:type_name -> fastqueue.fsm.Right
-	116, // 126: fastqueue.fsm.admin.User.can:type_name -> fastqueue.fsm.Right
-	107, // 127: fastqueue.fsm.admin.User.logins:type_name -> fastqueue.fsm.admin.TokenFamily
-	116, // 128: fastqueue.fsm.admin.APIKey.can:type_name -> fastqueue.fsm.Right
-	103, // 129: fastqueue.fsm.admin.Issuer.rules:type_name -> fastqueue.fsm.admin.IssuerRule
-	119, // 130: fastqueue.fsm.admin.IssuerRule.claims:type_name -> fastqueue.fsm.Tag
-	116, // 131: fastqueue.fsm.admin.IssuerRule.can:type_name -> fastqueue.fsm.Right
-	102, // 132: fastqueue.fsm.admin.IssuerList.issuers:type_name -> fastqueue.fsm.admin.Issuer
-	108, // 133: fastqueue.fsm.admin.TokenFamily.recent:type_name -> fastqueue.fsm.admin.Rotation
-	114, // 134: fastqueue.fsm.admin.QuotaList.quotas:type_name -> fastqueue.fsm.admin.QuotaInfo
-	135, // [135:135] is the sub-list for method output_type
-	135, // [135:135] is the sub-list for method input_type
-	135, // [135:135] is the sub-list for extension type_name
-	135, // [135:135] is the sub-list for extension extendee
-	0,   // [0:135] is the sub-list for field type_name
+	71,  // 53: fastqueue.fsm.admin.Query.search_jobs:type_name -> fastqueue.fsm.admin.SearchJobs
+	128, // 54: fastqueue.fsm.admin.CheckLeases.receipts:type_name -> fastqueue.fsm.Receipt
+	122, // 55: fastqueue.fsm.admin.ListQueues.tag:type_name -> fastqueue.fsm.Tag
+	119, // 56: fastqueue.fsm.admin.CheckPrincipal.right:type_name -> fastqueue.fsm.Right
+	119, // 57: fastqueue.fsm.admin.Caller.can:type_name -> fastqueue.fsm.Right
+	74,  // 58: fastqueue.fsm.admin.PeekMessages.filter:type_name -> fastqueue.fsm.admin.MessageFilter
+	75,  // 59: fastqueue.fsm.admin.PeekMessages.after:type_name -> fastqueue.fsm.admin.PeekPosition
+	88,  // 60: fastqueue.fsm.admin.FoundJobs.jobs:type_name -> fastqueue.fsm.admin.PeekedMessage
+	74,  // 61: fastqueue.fsm.admin.SearchJobs.filter:type_name -> fastqueue.fsm.admin.MessageFilter
+	88,  // 62: fastqueue.fsm.admin.SearchResult.jobs:type_name -> fastqueue.fsm.admin.PeekedMessage
+	73,  // 63: fastqueue.fsm.admin.SearchResult.counts:type_name -> fastqueue.fsm.admin.JobCount
+	129, // 64: fastqueue.fsm.admin.JobCount.state:type_name -> fastqueue.fsm.MessageState
+	129, // 65: fastqueue.fsm.admin.MessageFilter.state:type_name -> fastqueue.fsm.MessageState
+	130, // 66: fastqueue.fsm.admin.MessageFilter.attributes:type_name -> fastqueue.fsm.Attribute
+	129, // 67: fastqueue.fsm.admin.PeekPosition.state:type_name -> fastqueue.fsm.MessageState
+	131, // 68: fastqueue.fsm.admin.QueryResult.error:type_name -> fastqueue.fsm.Error
+	103, // 69: fastqueue.fsm.admin.QueryResult.user:type_name -> fastqueue.fsm.admin.User
+	89,  // 70: fastqueue.fsm.admin.QueryResult.queues:type_name -> fastqueue.fsm.admin.QueueList
+	90,  // 71: fastqueue.fsm.admin.QueryResult.keys:type_name -> fastqueue.fsm.admin.Keys
+	91,  // 72: fastqueue.fsm.admin.QueryResult.queue:type_name -> fastqueue.fsm.admin.QueueInfo
+	77,  // 73: fastqueue.fsm.admin.QueryResult.users:type_name -> fastqueue.fsm.admin.UserList
+	78,  // 74: fastqueue.fsm.admin.QueryResult.api_keys:type_name -> fastqueue.fsm.admin.APIKeyList
+	79,  // 75: fastqueue.fsm.admin.QueryResult.join_keys:type_name -> fastqueue.fsm.admin.JoinKeyList
+	86,  // 76: fastqueue.fsm.admin.QueryResult.peek:type_name -> fastqueue.fsm.admin.PeekResult
+	80,  // 77: fastqueue.fsm.admin.QueryResult.tasks:type_name -> fastqueue.fsm.admin.TaskList
+	61,  // 78: fastqueue.fsm.admin.QueryResult.caller:type_name -> fastqueue.fsm.admin.Caller
+	85,  // 79: fastqueue.fsm.admin.QueryResult.audit:type_name -> fastqueue.fsm.admin.AuditList
+	81,  // 80: fastqueue.fsm.admin.QueryResult.groups:type_name -> fastqueue.fsm.admin.GroupList
+	83,  // 81: fastqueue.fsm.admin.QueryResult.schedules:type_name -> fastqueue.fsm.admin.ScheduleList
+	104, // 82: fastqueue.fsm.admin.QueryResult.api_key:type_name -> fastqueue.fsm.admin.APIKey
+	51,  // 83: fastqueue.fsm.admin.QueryResult.lost_leases:type_name -> fastqueue.fsm.admin.LostLeases
+	132, // 84: fastqueue.fsm.admin.QueryResult.sets:type_name -> fastqueue.fsm.admin.SetList
+	133, // 85: fastqueue.fsm.admin.QueryResult.set:type_name -> fastqueue.fsm.admin.Set
+	109, // 86: fastqueue.fsm.admin.QueryResult.issuers:type_name -> fastqueue.fsm.admin.IssuerList
+	70,  // 87: fastqueue.fsm.admin.QueryResult.found:type_name -> fastqueue.fsm.admin.FoundJobs
+	118, // 88: fastqueue.fsm.admin.QueryResult.quotas:type_name -> fastqueue.fsm.admin.QuotaList
+	33,  // 89: fastqueue.fsm.admin.QueryResult.losses:type_name -> fastqueue.fsm.admin.Losses
+	72,  // 90: fastqueue.fsm.admin.QueryResult.search:type_name -> fastqueue.fsm.admin.SearchResult
+	103, // 91: fastqueue.fsm.admin.UserList.users:type_name -> fastqueue.fsm.admin.User
+	104, // 92: fastqueue.fsm.admin.APIKeyList.api_keys:type_name -> fastqueue.fsm.admin.APIKey
+	100, // 93: fastqueue.fsm.admin.JoinKeyList.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
+	98,  // 94: fastqueue.fsm.admin.TaskList.tasks:type_name -> fastqueue.fsm.admin.Task
+	82,  // 95: fastqueue.fsm.admin.GroupList.groups:type_name -> fastqueue.fsm.admin.GroupInfo
+	134, // 96: fastqueue.fsm.admin.GroupInfo.pause:type_name -> fastqueue.fsm.JobPause
+	84,  // 97: fastqueue.fsm.admin.ScheduleList.schedules:type_name -> fastqueue.fsm.admin.Schedule
+	135, // 98: fastqueue.fsm.admin.Schedule.message:type_name -> fastqueue.fsm.NewMessage
+	112, // 99: fastqueue.fsm.admin.AuditList.records:type_name -> fastqueue.fsm.admin.AuditRecord
+	88,  // 100: fastqueue.fsm.admin.PeekResult.messages:type_name -> fastqueue.fsm.admin.PeekedMessage
+	75,  // 101: fastqueue.fsm.admin.PeekResult.next:type_name -> fastqueue.fsm.admin.PeekPosition
+	87,  // 102: fastqueue.fsm.admin.PeekResult.why:type_name -> fastqueue.fsm.admin.WaitReason
+	136, // 103: fastqueue.fsm.admin.PeekResult.output:type_name -> fastqueue.fsm.OutputChunk
+	129, // 104: fastqueue.fsm.admin.WaitReason.job_state:type_name -> fastqueue.fsm.MessageState
+	91,  // 105: fastqueue.fsm.admin.WaitReason.queue:type_name -> fastqueue.fsm.admin.QueueInfo
+	137, // 106: fastqueue.fsm.admin.PeekedMessage.message:type_name -> fastqueue.fsm.Message
+	129, // 107: fastqueue.fsm.admin.PeekedMessage.state:type_name -> fastqueue.fsm.MessageState
+	138, // 108: fastqueue.fsm.admin.PeekedMessage.failures:type_name -> fastqueue.fsm.Failure
+	139, // 109: fastqueue.fsm.admin.PeekedMessage.waiting:type_name -> fastqueue.fsm.Waiting
+	140, // 110: fastqueue.fsm.admin.PeekedMessage.steps:type_name -> fastqueue.fsm.Step
+	141, // 111: fastqueue.fsm.admin.PeekedMessage.stop:type_name -> fastqueue.fsm.Stop
+	142, // 112: fastqueue.fsm.admin.PeekedMessage.rollback:type_name -> fastqueue.fsm.Rollback
+	91,  // 113: fastqueue.fsm.admin.QueueList.queues:type_name -> fastqueue.fsm.admin.QueueInfo
+	101, // 114: fastqueue.fsm.admin.Keys.signing_keys:type_name -> fastqueue.fsm.admin.SigningKey
+	100, // 115: fastqueue.fsm.admin.Keys.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
+	121, // 116: fastqueue.fsm.admin.QueueInfo.settings:type_name -> fastqueue.fsm.QueueSettings
+	97,  // 117: fastqueue.fsm.admin.QueueInfo.needed_by:type_name -> fastqueue.fsm.admin.QueueNeeds
+	143, // 118: fastqueue.fsm.admin.QueueInfo.topics:type_name -> fastqueue.fsm.QueueTopics
+	96,  // 119: fastqueue.fsm.admin.QueueInfo.subscribers:type_name -> fastqueue.fsm.admin.Subscriber
+	95,  // 120: fastqueue.fsm.admin.QueueInfo.blocked_by:type_name -> fastqueue.fsm.admin.Blocker
+	134, // 121: fastqueue.fsm.admin.QueueInfo.pause:type_name -> fastqueue.fsm.JobPause
+	94,  // 122: fastqueue.fsm.admin.QueueInfo.hung:type_name -> fastqueue.fsm.admin.HungJobs
+	92,  // 123: fastqueue.fsm.admin.QueueInfo.limiter:type_name -> fastqueue.fsm.admin.LimiterInfo
+	93,  // 124: fastqueue.fsm.admin.LimiterInfo.members:type_name -> fastqueue.fsm.admin.LimiterMember
+	0,   // 125: fastqueue.fsm.admin.Task.status:type_name -> fastqueue.fsm.admin.TaskStatus
+	35,  // 126: fastqueue.fsm.admin.Task.create:type_name -> fastqueue.fsm.admin.CreateTask
+	144, // 127: fastqueue.fsm.admin.Task.recent:type_name -> fastqueue.fsm.Burst
+	131, // 128: fastqueue.fsm.admin.Task.error:type_name -> fastqueue.fsm.Error
+	131, // 129: fastqueue.fsm.admin.Task.cannot_move_steps:type_name -> fastqueue.fsm.Error
+	145, // 130: fastqueue.fsm.admin.Task.warning:type_name -> fastqueue.fsm.Warning
+	119, // 131: fastqueue.fsm.admin.Task.can:type_name -> fastqueue.fsm.Right
+	119, // 132: fastqueue.fsm.admin.User.can:type_name -> fastqueue.fsm.Right
+	110, // 133: fastqueue.fsm.admin.User.logins:type_name -> fastqueue.fsm.admin.TokenFamily
+	119, // 134: fastqueue.fsm.admin.APIKey.can:type_name -> fastqueue.fsm.Right
+	106, // 135: fastqueue.fsm.admin.Issuer.rules:type_name -> fastqueue.fsm.admin.IssuerRule
+	122, // 136: fastqueue.fsm.admin.IssuerRule.claims:type_name -> fastqueue.fsm.Tag
+	119, // 137: fastqueue.fsm.admin.IssuerRule.can:type_name -> fastqueue.fsm.Right
+	105, // 138: fastqueue.fsm.admin.IssuerList.issuers:type_name -> fastqueue.fsm.admin.Issuer
+	111, // 139: fastqueue.fsm.admin.TokenFamily.recent:type_name -> fastqueue.fsm.admin.Rotation
+	117, // 140: fastqueue.fsm.admin.QuotaList.quotas:type_name -> fastqueue.fsm.admin.QuotaInfo
+	141, // [141:141] is the sub-list for method output_type
+	141, // [141:141] is the sub-list for method input_type
+	141, // [141:141] is the sub-list for extension type_name
+	141, // [141:141] is the sub-list for extension extendee
+	0,   // [0:141] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_admin_proto_init() }
@@ -10295,10 +10569,11 @@ func file_fsm_fsmpb_admin_proto_init() {
 		(*Query_ListQuotas)(nil),
 		(*Query_ListCustomerSchedules)(nil),
 		(*Query_CountLosses)(nil),
+		(*Query_SearchJobs)(nil),
 	}
 	file_fsm_fsmpb_admin_proto_msgTypes[67].OneofWrappers = []any{}
-	file_fsm_fsmpb_admin_proto_msgTypes[70].OneofWrappers = []any{}
-	file_fsm_fsmpb_admin_proto_msgTypes[72].OneofWrappers = []any{
+	file_fsm_fsmpb_admin_proto_msgTypes[73].OneofWrappers = []any{}
+	file_fsm_fsmpb_admin_proto_msgTypes[75].OneofWrappers = []any{
 		(*QueryResult_User)(nil),
 		(*QueryResult_Queues)(nil),
 		(*QueryResult_Keys)(nil),
@@ -10321,17 +10596,18 @@ func file_fsm_fsmpb_admin_proto_init() {
 		(*QueryResult_Found)(nil),
 		(*QueryResult_Quotas)(nil),
 		(*QueryResult_Losses)(nil),
+		(*QueryResult_Search)(nil),
 	}
-	file_fsm_fsmpb_admin_proto_msgTypes[87].OneofWrappers = []any{}
-	file_fsm_fsmpb_admin_proto_msgTypes[101].OneofWrappers = []any{}
-	file_fsm_fsmpb_admin_proto_msgTypes[110].OneofWrappers = []any{}
+	file_fsm_fsmpb_admin_proto_msgTypes[90].OneofWrappers = []any{}
+	file_fsm_fsmpb_admin_proto_msgTypes[104].OneofWrappers = []any{}
+	file_fsm_fsmpb_admin_proto_msgTypes[113].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_fsmpb_admin_proto_rawDesc), len(file_fsm_fsmpb_admin_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   115,
+			NumMessages:   118,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

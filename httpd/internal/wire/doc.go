@@ -5,6 +5,7 @@
 //	follow_up.go   jobs that a delete sends
 //	step.go        saved steps and signals
 //	step_wait.go   waits for a time, a signal or children
+//	search.go      parameters, cursors and counts of searches
 //	body.go        size limits and buffers for bodies and frames
 //	value.go       times and the field Action
 package wire

@@ -46,6 +46,9 @@ func (f *MessageFilter) UnmarshalJSONFrom(d *jsontext.Decoder) error {
 // AnyState is the condition of a filter that all messages match.
 const AnyState = "any"
 
+// openState is the condition that a job is not finished. Only in a search is that less than AnyState.
+const openState = "open"
+
 // messageStates are the values of State.
 var messageStates = []string{"ready", "delayed", "leased", "dead", "done", "cancelled", "expired", "finished"}
 
@@ -82,9 +85,9 @@ func (f *MessageFilter) encode() (*fsmpb.MessageFilter, error) {
 	if empty {
 		return nil, apierror.Invalid("Filter", `have a condition: %s. {"State": "any"} selects all messages`, strings.Join(decode.FieldNames(reflect.TypeFor[MessageFilter]()), ", "))
 	}
-	if f.State != nil && *f.State != AnyState {
+	if f.State != nil && *f.State != AnyState && *f.State != openState {
 		if !slices.Contains(messageStates, *f.State) {
-			return nil, apierror.Invalid("Filter.State", "be %s or %s", strings.Join(messageStates, ", "), AnyState)
+			return nil, apierror.Invalid("Filter.State", "be %s, %s or %s", strings.Join(messageStates, ", "), openState, AnyState)
 		}
 		out.State = fsmpb.MessageState(fsmpb.MessageState_value[strings.ToUpper(*f.State)]).Enum()
 	}

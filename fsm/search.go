@@ -1,0 +1,162 @@
+package fsm
+
+import (
+	"container/heap"
+	"fmt"
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/store"
+)
+
+// A search merges the jobs of many queues by their numbers. A job keeps its number in every state
+// and queue, and each page reads one snapshot of all queues. So the cursor is just a number, and the
+// pages have each job once, whatever happens to the job between them.
+//
+// A page ends when it is full or has done its work. The unit of work is the scan of a small record.
+const (
+	scanWork     = 100 // to begin a scan
+	jobWork      = 20  // to read the records of one job by their keys
+	bytesPerWork = 512
+)
+
+// jobSearch has the state of one page.
+type jobSearch struct {
+	v       *View
+	query   *fsmpb.SearchJobs
+	sources []*jobSource // by the names of their queues
+	result  *fsmpb.SearchResult
+
+	workLeft int
+	listable uint64 // jobs that sources may still take from the lists of states
+	found    uint32
+	size     int // bytes of the result
+}
+
+// searchQueues returns or counts the matching jobs after a number.
+func (v *View) searchQueues(by *caller, c *fsmpb.SearchJobs, work int) *fsmpb.QueryResult {
+	v.freeze()
+	queues, err := v.queuesToSearch(by, c)
+	if err != nil {
+		return &fsmpb.QueryResult{Error: err}
+	}
+	s := &jobSearch{v: v, query: c, result: &fsmpb.SearchResult{}, workLeft: work, listable: uint64(work / 4)}
+	filter := page{
+		v: v, query: &fsmpb.PeekMessages{Filter: c.Filter}, set: v.setOfFilter(c.Filter), traces: tracesOf(c.Filter),
+		withFinished: c.WithFinished && (c.Filter == nil || c.Filter.State == nil),
+	}
+	for _, filter.queue = range queues {
+		s.addSource(filter)
+	}
+	s.merge()
+	s.addCounts()
+	return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_Search{Search: s.result}}
+}
+
+// queuesToSearch returns the queues of a query from which the caller may receive.
+func (v *View) queuesToSearch(by *caller, c *fsmpb.SearchJobs) (queues []*fsmpb.Queue, err *fsmpb.Error) {
+	if c.Queue != "" {
+		q, err := v.queueFor(by, fsmpb.Verb_RECEIVE, c.Queue)
+		return []*fsmpb.Queue{q}, err
+	}
+	v.scanQueues(c.Prefix, by, fsmpb.Verb_RECEIVE, func(q *fsmpb.Queue) {
+		if jobsIn(q, nil) > 0 || q.Finished.GetCount() > 0 {
+			q.Settings.Tags, q.Settings.SqsAttributes = nil, nil // they can be large
+			queues = append(queues, q)
+		}
+	})
+	return queues, by.lacksAll(fsmpb.Verb_RECEIVE, c.Prefix)
+}
+
+// scanQueues visits the queues with a prefix on which the caller has a right.
+func (v *View) scanQueues(prefix string, by *caller, verb fsmpb.Verb, visit func(*fsmpb.Queue)) {
+	v.scan(store.QueueKey(prefix), store.QueueKey(prefix+"\xff"), func(key, value []byte) bool {
+		if !MayAllow(by.can, verb, store.QueueName(key)) {
+			return true
+		}
+		q := &fsmpb.Queue{}
+		if err := decode(value, q); err != nil {
+			v.f.fatal(fmt.Errorf("record under %q: %w", key, err))
+		}
+		if by.mayOn(verb, q.Name, q.SelfRegistered) {
+			visit(q)
+		}
+		return true
+	})
+}
+
+// lacksAll returns an error if the caller has a right on no name with a prefix. An empty result
+// would say that there are no such jobs. It looks only at the rights, so it reveals no queue.
+func (c *caller) lacksAll(verb fsmpb.Verb, prefix string) *fsmpb.Error {
+	overlaps := func(r *fsmpb.Right) bool {
+		isInside := r.Pattern == RegisteredQueues || strings.HasPrefix(r.Pattern, prefix)
+		return Includes(r, verb, prefix) || includes(r.Verb, verb) && isInside
+	}
+	if slices.ContainsFunc(c.can, overlaps) {
+		return nil
+	}
+	return forbidden(verb, prefix+AnyQueue)
+}
+
+// merge examines the candidates of all sources in the order of their numbers. The first look at
+// each source is free, so that every page advances, however many queues there are.
+func (s *jobSearch) merge() {
+	var open sourceHeap
+	for _, from := range s.sources {
+		if from.refill(); !from.isDrained() {
+			open = append(open, from)
+		}
+	}
+	heap.Init(&open)
+	for last := s.query.After; len(open) > 0; {
+		from := open[0]
+		isFull := s.found >= s.query.Limit || s.size >= MaxReceiveBytes || s.workLeft <= 0
+		if isFull && from.next() > last { // a job and its notes share a number, and so a page
+			s.result.Next = from.next() - 1
+			return
+		}
+		if len(from.ahead) == 0 {
+			s.workLeft -= from.refill()
+		} else {
+			last, from.ahead = from.ahead[0], from.ahead[1:]
+			s.examine(from, last)
+		}
+		if from.isDrained() {
+			heap.Pop(&open)
+		} else {
+			heap.Fix(&open, 0)
+		}
+	}
+}
+
+// examine adds or counts a job if it matches.
+func (s *jobSearch) examine(from *jobSource, number uint64) {
+	from.read = 0
+	m, content, failures := from.match(number)
+	s.workLeft -= jobWork + from.read/bytesPerWork
+	if content == nil {
+		return
+	}
+	s.found++
+	if s.query.Count {
+		from.counts[m.state]++
+		return
+	}
+	job := s.v.peeked(from.queue, &m, content, failures)
+	job.Queue = from.queue.Name
+	s.result.Jobs, s.size = append(s.result.Jobs, job), s.size+proto.Size(job)
+}
+
+func (s *jobSearch) addCounts() {
+	for _, from := range s.sources {
+		for state, n := range from.counts {
+			if n > 0 {
+				count := &fsmpb.JobCount{Queue: from.queue.Name, State: fsmpb.MessageState(state), Count: n}
+				s.result.Counts = append(s.result.Counts, count)
+			}
+		}
+	}
+}
