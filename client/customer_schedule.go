@@ -79,7 +79,7 @@ func (c *Client) CustomerSchedules(
 	query := url.Values{}
 	for _, f := range filters {
 		if f.value == "" || query.Has(f.parameter) {
-			const rule = "Give at most one ScheduleID and one ScheduleGroup, and no empty one."
+			const rule = "Give at most one ID and one group of a schedule, and no empty one."
 			return onlyError[CustomerSchedule](entryError(CodeInvalid, rule))
 		}
 		query.Set(f.parameter, f.value)

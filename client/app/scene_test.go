@@ -52,7 +52,7 @@ func TestWithNode(t *testing.T) {
 		"tags": testTagsAndDeadLetters, "retry": testRetryAndAttributes, "signal": testIdempotentSignal,
 		"logger": testLogger, "common limit": testCommonLimit, "batch in a limiter": testBatchInALimiter,
 		"limiter": testLimiter, "wrong limiter": testWrongLimiter, "taken name": testTakenName,
-		"interrupted output": testInterruptedOutput,
+		"interrupted output": testInterruptedOutput, "customer schedules": testCustomerSchedules, "labels": testLabels,
 	} {
 		t.Run(name, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

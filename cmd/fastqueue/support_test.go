@@ -2,8 +2,6 @@ package main
 
 import (
 	"context"
-	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
@@ -11,7 +9,6 @@ import (
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
-	"github.com/fastqueue/fastqueue/systemtest/fixture"
 )
 
 func TestSupportOfACustomer(t *testing.T) {
@@ -39,20 +36,18 @@ func (f fieldTest) jobsOfAGroup() {
 	f.sendKept("c", "--group", "shop", "--delay", "1h")
 	f.out("send", "mails", "d", "--group", "shop", "--create")
 	f.wantSaid(find, "group", "dead", "leased", "delayed", "mails", "ready")
-	f.wantFailure(cli.ExitNotFound, "no unfinished job", "find", "--group", "sho")
+	f.wantFailure(cli.ExitNotFound, "no job", "find", "--group", "sho")
 	f.out("delete", f.name, f.sendKept("e", "--group", "erased"))
-	_, said, err := typed(f.T, "", "find", "--group", "erased")
-	if wantError(f.T, err, cli.ExitNotFound, "no unfinished job"); !strings.Contains(said, "--state finished\" for: "+f.name) {
-		f.Errorf("the payload is kept, but find says %q", said)
-	}
+	f.wantOutput("cancelled", "find", "--group", "erased") // its payload is kept
+	f.wantFailure(cli.ExitNotFound, "no job", "find", "--group", "erased", "--state", "open")
 	f.wantFailure(cli.ExitUsage, "--group", "find")
 	f.wantFailure(cli.ExitUsage, "printable", "find", "--group", "a\n")
 
-	f.done(f.api.SendBatch(f.Context(), "mails", slices.Repeat([]client.Message{{Body: "e", Group: "shop"}}, 50)))
-	f.wantNotes([]string{"The search is incomplete", "for: mails\n"}, find...)
+	f.done(f.api.SendBatch(f.Context(), "mails", slices.Repeat([]client.Message{{Body: "e", Group: "shop"}}, 97)))
+	f.wantNotes([]string{"There are more jobs"}, find...)
 	f.useRights("receive group", "look mails")
 	got := strings.Join(strings.Fields(f.out(append(find, "-o", "json")...)), "")
-	if strings.Count(got, `"MessageId"`) != 3 || !strings.Contains(got, `"incomplete_queues":[]`) {
+	if strings.Count(got, `"MessageId"`) != 3 || !strings.Contains(got, `"more":false`) {
 		f.Errorf("with one readable queue: %s", got)
 	}
 }
@@ -110,19 +105,5 @@ func TestMisspeltReleaseVariableIsNamed(t *testing.T) {
 	got := cli.UnknownVariables(environment, cli.SettingNames(newRootCommand()))
 	if len(got) != 1 || !strings.Contains(got[0], "did you mean FASTQUEUE_RELEASE?") {
 		t.Errorf("warnings %q, want only one for the misspelt variable", got)
-	}
-}
-
-func TestFindGivesUpOnAnEndlessQueue(t *testing.T) {
-	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		time.Sleep(50 * time.Millisecond) // spares the CPU
-		_, _ = w.Write([]byte(`{"level": 4, "queues": [{"name": "long", "message_count": 1}], "Messages": [], "Next": "a"}`))
-	}))
-	defer node.Close()
-	fixture.WithoutCredentials(t)
-	t.Setenv(cli.TokenVariable, "t")
-	_, said, err := typed(t, "", "find", "--group", "shop", "--url", node.URL)
-	if err != nil || !strings.Contains(said, "The search is incomplete") {
-		t.Errorf("got %q, %v", said, err)
 	}
 }

@@ -123,6 +123,7 @@ var intendedBreaks = []intendedBreak{
 			chartTest: {"Pod fastqueue-restore .containers[restore].args[] = --paused"}, // now the default
 		},
 	},
+	{changelog: "`find --group` also lists finished jobs"},
 	{changelog: "An edit no longer starts a scheduled or snoozed job"},
 	{changelog: "A stop no longer cancels a compensation"},
 	{changelog: "also holds a job if you rename a step or call that ran in parallel"},

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"iter"
+	"math"
 
 	"github.com/spf13/cobra"
 
@@ -51,12 +52,21 @@ func NewOwnUserCommand(c *cobra.Command, out *Output, run func(c *cobra.Command,
 // Collect returns all items of a list that comes in pages. The result is never nil, so JSON shows
 // an empty list instead of null.
 func Collect[T any](items iter.Seq2[T, error]) ([]T, error) {
-	all := []T{}
+	all, _, err := CollectUpTo(items, math.MaxInt)
+	return all, err
+}
+
+// CollectUpTo is Collect for the first items of a list. It reports whether the list has more.
+func CollectUpTo[T any](items iter.Seq2[T, error], limit int) (first []T, more bool, err error) {
+	first = []T{}
 	for item, err := range items {
 		if err != nil {
-			return nil, err
+			return nil, false, err
 		}
-		all = append(all, item)
+		if len(first) == limit {
+			return first, true, nil
+		}
+		first = append(first, item)
 	}
-	return all, nil
+	return first, false, nil
 }

@@ -76,8 +76,12 @@ func hasFilter(f *pflag.FlagSet) bool {
 }
 
 func (o *filterFlags) add(f *pflag.FlagSet) {
-	cli.AddChoice(f, &o.state, "state", "any", "state of the messages: delayed, ready, leased, dead or any of these; for jobs that are kept after their end: done, cancelled, expired or finished",
-		slices.Concat([]string{"ready", "delayed", "leased", "dead", "any"}, finishedStates)...)
+	o.addWithStates(f, "state of the messages: delayed, ready, leased, dead or any of these; for jobs that are kept after their end: done, cancelled, expired or finished")
+}
+
+func (o *filterFlags) addWithStates(f *pflag.FlagSet, stateUsage string, moreStates ...string) {
+	states := slices.Concat([]string{"ready", "delayed", "leased", "dead", "any"}, moreStates, finishedStates)
+	cli.AddChoice(f, &o.state, "state", "any", stateUsage, states...)
 	f.StringVar(&o.filter.Set, "set", "", "set of which the messages are members")
 	f.StringVar(&o.filter.Group, "group", "", "group of the messages")
 	f.StringVar(&o.filter.Worker, "worker", "", "name of the worker that received the message last")

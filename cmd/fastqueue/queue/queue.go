@@ -324,7 +324,7 @@ func newQueueDeleteCommand() *cobra.Command {
 	c := cli.NewAPICommand(&cobra.Command{
 		Use:   "delete QUEUE",
 		Short: "Delete a queue and its messages",
-		Long: `Delete a queue and its messages.
+		Long: `Delete a queue with its messages and customer schedules.
 
 With --prefix, the command lists the queues and topics that it will delete, and asks you to type the prefix. Schedules and
 other queues that need one of them stay, and can no longer send to it.`,
@@ -341,7 +341,7 @@ other queues that need one of them stay, and can no longer send to it.`,
 			return many.delete(c, api, yes, func(name string) error { return remove(c.Context(), name, client.Force(force)) })
 		}
 		if !yes && !ifEmpty {
-			if err := cli.Confirm(c, "delete the queue "+args[0]+" with all its messages", args[0]); err != nil {
+			if err := cli.Confirm(c, "delete the queue "+args[0]+" with all its messages and customer schedules", args[0]); err != nil {
 				return err
 			}
 		}

@@ -28,7 +28,8 @@ With --key and --if-exists ignore, it sends nothing until the previous job has e
   fastqueue schedule list`,
 	}
 	c.AddCommand(newScheduleCreateCommand(), newScheduleListCommand(), newScheduleUpdateCommand(),
-		newSchedulePauseCommand(), newScheduleResumeCommand(), newScheduleRunCommand(), newScheduleDeleteCommand())
+		newSchedulePauseCommand(), newScheduleResumeCommand(), newScheduleRunCommand(), newScheduleDeleteCommand(),
+		newCustomerCommand())
 	return c
 }
 
@@ -43,10 +44,25 @@ type scheduleFlags struct {
 }
 
 func (o *scheduleFlags) add(f *pflag.FlagSet) {
+	o.addWithoutQueue(f)
+	f.StringVar(&o.queue, "queue", "", "queue to which the messages go")
+}
+
+func (o *scheduleFlags) addWithoutQueue(f *pflag.FlagSet) {
 	o.addMessage(f)
 	f.StringVar(&o.cron, "cron", "", "planned times, as minute, hour, day of the month, month and day of the week, such as '15 2 * * *' or @daily")
 	f.StringVar(&o.timeZone, "time-zone", "", "time zone of --cron, such as Europe/Berlin (default: UTC)")
-	f.StringVar(&o.queue, "queue", "", "queue to which the messages go")
+}
+
+// checkComplete returns an error if a new schedule lacks its times or its message.
+func (o *scheduleFlags) checkComplete() error {
+	switch {
+	case o.cron == "":
+		return cli.Usage(errors.New(`--cron is missing: give the planned times, such as --cron "15 2 * * *" for each day at 02:15`))
+	case o.body == "" && o.bodyFile == "":
+		return cli.Usage(errors.New("the message is missing: give it with --body or --body-file"))
+	}
+	return nil
 }
 
 // addMessage adds the flags for the message of the schedule.
@@ -99,15 +115,10 @@ func newScheduleCreateCommand() *cobra.Command {
   fastqueue schedule create heartbeat --cron "*/5 * * * *" --queue jobs --body ping`,
 		Args: cobra.ExactArgs(1),
 		PreRunE: func(*cobra.Command, []string) error {
-			switch {
-			case o.cron == "":
-				return cli.Usage(errors.New(`--cron is missing: give the planned times, such as --cron "15 2 * * *" for each day at 02:15`))
-			case o.queue == "":
+			if o.cron != "" && o.queue == "" {
 				return cli.Usage(errors.New("--queue is missing: give the queue to which the messages go"))
-			case o.body == "" && o.bodyFile == "":
-				return cli.Usage(errors.New("the message is missing: give it with --body or --body-file"))
 			}
-			return nil
+			return o.checkComplete()
 		},
 	}, &out, func(c *cobra.Command, api *client.Client, args []string) error {
 		wanted := client.ScheduleSettings{Cron: o.cron, TimeZone: o.timeZone, Queue: o.queue}

@@ -159,6 +159,7 @@ func jobEnvironment(ofWorker []string, queue string, d *client.Delivery) []strin
 		"FASTQUEUE_LAST_ATTEMPT="+lastAttempt,
 		"FASTQUEUE_LAST_ERROR="+strings.ReplaceAll(lastError(d), "\x00", "?"), // no command can start with this byte in a variable
 		"FASTQUEUE_SENT="+cli.ShownTime(new(d.Sent())),
+		"FASTQUEUE_PLANNED="+cli.ShownPlanned(d.Planned),
 		"FASTQUEUE_MESSAGE_GROUP="+d.Group(),
 		"FASTQUEUE_MESSAGE_KEY="+d.Key(),
 		"FASTQUEUE_MESSAGE_SET="+d.Set(),

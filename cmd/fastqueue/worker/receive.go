@@ -85,6 +85,7 @@ also if a variable names their file. It also gets these:
   FASTQUEUE_LAST_ATTEMPT        true if the job is dead when this attempt fails, or empty
   FASTQUEUE_LAST_ERROR          error of the latest failed attempt, or empty
   FASTQUEUE_SENT                time when it was sent (RFC 3339)
+  FASTQUEUE_PLANNED             time for which a schedule has sent it, in the schedule's offset from UTC, or empty
   FASTQUEUE_MESSAGE_GROUP       group of the message, or empty
   FASTQUEUE_MESSAGE_KEY         key of the message, or empty
   FASTQUEUE_MESSAGE_TOPIC       topic from which the message is a copy, or empty
@@ -100,7 +101,8 @@ or all jobs fail, the worker pauses and the backlog waits. A request that may ha
 a failed attempt, but the worker saves the last attempt during an outage. The worker obeys Retry-After.
 
 A last attempt has the header Fastqueue-Last-Attempt: true. After a failed attempt, Fastqueue-Last-Error has the first 500 bytes of
-its error, percent-encoded. Fastqueue-Topic names the topic of a copy. The signature does not cover these headers.
+its error, percent-encoded. Fastqueue-Topic names the topic of a copy, and Fastqueue-Planned has the planned time of a scheduled job.
+The signature does not cover these headers.
 
 Requests are signed as in Standard Webhooks, with the secret in --webhook-secret-file or $FASTQUEUE_WEBHOOK_SECRET. To replace a
 secret, give the old and the new one, with a space or a line end between them.
@@ -328,6 +330,7 @@ func (o *receiveOptions) show(c *cobra.Command, deliveries []client.Delivery) er
 			fmt.Fprintf(&b, "handle %s\n", d.ReceiptHandle)
 		}
 		b.WriteString(job.Place(d.Group(), d.Key(), d.Priority()) + job.Labelled("set", d.Set()))
+		b.WriteString(job.Labelled("planned for", cli.ShownPlanned(d.Planned)))
 		for _, name := range cli.SortedNames(d.Attributes) {
 			b.WriteString(cli.ShownAttribute(name, d.Attributes[name]))
 		}

@@ -135,6 +135,9 @@ func (t *webTarget) post(ctx context.Context, d *client.Delivery, now time.Time)
 	if d.Topic != "" {
 		r.Header.Set("Fastqueue-Topic", d.Topic)
 	}
+	if !d.Planned.IsZero() {
+		r.Header.Set("Fastqueue-Planned", cli.ShownPlanned(d.Planned))
+	}
 	if d.LastAttempt {
 		r.Header.Set("Fastqueue-Last-Attempt", "true")
 	}
