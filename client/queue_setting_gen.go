@@ -50,6 +50,9 @@ type QueueDetails struct {
 	BlocksTopics []string     `json:"blocks_topics,omitempty"` // those of Topics whose sends fail if the queue cannot take its copy
 	Missed       int64        `json:"missed,omitzero"`         // messages of the other ones that it could not take. A topic counts those of temporary queues
 
+	// Schedules counts the customer schedules. NeededBy counts the ordinary ones.
+	Schedules int64 `json:"schedules,omitzero"`
+
 	NeededBy QueueNeeds `json:"needed_by,omitzero"`
 
 	Ready            int64     `json:"ready"`

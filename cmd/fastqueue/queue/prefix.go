@@ -60,7 +60,9 @@ func (p *prefixFlags) preview(c *cobra.Command, api *client.Client) ([]client.Qu
 	t := tabwriter.NewWriter(c.OutOrStdout(), 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "QUEUE\tMESSAGES\tSTATE\tNEEDED BY")
 	for _, q := range all {
-		fmt.Fprintf(t, "%s\t%d\t%s\t%s\n", q.Name, q.MessageCount, stateOf(&q), shownNeeds(q.NeededBy))
+		needs := q.NeededBy
+		needs.Schedules += q.Schedules
+		fmt.Fprintf(t, "%s\t%d\t%s\t%s\n", q.Name, q.MessageCount, stateOf(&q), shownNeeds(needs))
 	}
 	isLast := func(q client.QueueDetails) bool { return q.Topic || q.Limiter }
 	last := slices.DeleteFunc(slices.Clone(all), func(q client.QueueDetails) bool { return !isLast(q) })

@@ -326,7 +326,7 @@ func newQueueDeleteCommand() *cobra.Command {
 		Short: "Delete a queue and its messages",
 		Long: `Delete a queue with its messages and customer schedules.
 
-With --prefix, the command lists the queues and topics that it will delete, and asks you to type the prefix. Schedules and
+With --prefix, the command lists the queues and topics that it will delete, and asks you to type the prefix. Ordinary schedules and
 other queues that need one of them stay, and can no longer send to it.`,
 		Example: `  fastqueue queue delete jobs
   fastqueue queue delete jobs --yes

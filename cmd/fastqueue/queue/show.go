@@ -142,7 +142,7 @@ func specialSettings(q *client.QueueDetails) (settings [][2]string) {
 	number("max leased", q.MaxLeased, fsm.MaxLeasesPerQueue)
 	number("max leased per group", q.MaxLeasedPerGroup, 0)
 	number("max per second", q.MaxPerSecond, 0)
-	number("max schedules", q.MaxSchedules, 0)
+	add("customer schedules", fmt.Sprintf("%d of %d", q.Schedules, q.MaxSchedules), q.Schedules+q.MaxSchedules > 0)
 	period := cli.ShownSeconds(q.RatePeriod)
 	add("max per period", fmt.Sprintf("%d in %s", q.MaxPerPeriod, period), q.MaxPerPeriod > 0)
 	add("max per period per group", fmt.Sprintf("%d in %s", q.MaxPerPeriodPerGroup, period), q.MaxPerPeriodPerGroup > 0)
