@@ -57,8 +57,9 @@ func formatAhead(d time.Duration) string {
 
 // resetTime sets the time of a restored state back to now.
 func resetTime(f *fsm.FSM, now time.Time) {
+	var plans cron.Cache
 	f.Rewind(now.UnixMilli(), func(s *fsmpb.Schedule) int64 {
-		next, err := cron.Next(s.Cron, s.TimeZone, now)
+		next, err := plans.Next(s.Cron, s.TimeZone, now)
 		if err != nil { // this machine lacks the time zone, so the leader gets its turn
 			return now.UnixMilli()
 		}

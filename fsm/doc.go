@@ -95,7 +95,8 @@
 //   - Searches: search.go merges the queues, and search_source.go reads one. read_turn.go lets large
 //     queries take turns.
 //   - Queues: setting.go, queue_need.go (what sends to a queue), task.go (bulk operations),
-//     schedule.go, schedule_run.go and topic_listener.go (subscribers that do not block).
+//     schedule.go, schedule_run.go, customer_schedule*.go (a schedule for each customer)
+//     and topic_listener.go (subscribers that do not block).
 //   - Quotas: bytes.go counts the bytes of each queue, bytes_count.go adds the jobs of earlier
 //     releases, and quota.go sums them up by prefix. demand.go has the number for autoscalers.
 //     quota_share.go and quota_stall.go let accepted work end, and blocked.go shows what it waits for.

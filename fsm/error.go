@@ -135,7 +135,7 @@ const (
 	CodeTaskEnded          = "task_ended"
 	CodeScheduleExists     = "schedule_exists"
 	CodeScheduleNotFound   = "schedule_not_found"
-	CodeScheduleChanged    = "schedule_changed"         // only for the node, which reads the schedule again
+	CodeScheduleChanged    = "schedule_changed"         // only for the node, which reads the schedule again, or plans from the time in Count
 	CodeScheduleNoQueue    = "queue_not_found.schedule" // of the message of a schedule
 	CodeNotKept            = "invalid.not_kept"         // nobody can wait for a job that leaves nothing behind
 	CodeSetExists          = "set_exists"
@@ -159,6 +159,8 @@ const (
 	CodeAttributesTooLong  = "limit_reached.sqs_attribute_bytes"
 	CodeTooManyTasks       = "limit_reached.tasks"
 	CodeTooManySchedules   = "limit_reached.schedules"
+	CodeMaxSchedules       = "limit_reached.max_schedules"
+	CodeScheduleBytes      = "limit_reached.schedule_bytes"
 	CodeTooManyIssuers     = "limit_reached.issuers"
 	CodeTooManyLongPolls   = "limit_reached.long_polls"
 	CodeAPIKeyNotFound     = "api_key_not_found"

@@ -74,6 +74,8 @@ const (
 
 	MaxSchedules     = 10_000
 	MaxScheduleBytes = 16 << 10 // body and attributes of the message of a schedule
+	// MaxCustomerScheduleBytes is the same for a customer schedule. The setting max_schedules limits their number.
+	MaxCustomerScheduleBytes = 1 << 10
 
 	MaxFollowUps = 500 // messages that a delete sends
 

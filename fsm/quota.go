@@ -26,6 +26,7 @@ type quota struct {
 	rec                     atomic.Pointer[fsmpb.Quota] // never changed, only replaced
 	open, finished, objects atomic.Int64
 	producerSets            int64        // the objects with Set.of_producer
+	scheduleBytes           int64        // the part of open that customer schedules have
 	trimmingUntilMS         atomic.Int64 // not stored, so no result may depend on it
 
 	queues     map[*queue]bool
@@ -104,7 +105,8 @@ func (s *state) loadQuotas(r scanner) (err error) {
 // assign gives a queue and its usage to a quota, which can be nil.
 func (q *queue) assign(to *quota) {
 	count := func(t *quota, sign int64) {
-		t.open.Add(sign * q.rec.OpenBytes)
+		t.open.Add(sign * (q.rec.OpenBytes + q.rec.Schedules.GetBytes()))
+		t.scheduleBytes += sign * q.rec.Schedules.GetBytes()
 		t.finished.Add(sign * q.rec.FinishedBytes)
 		t.objects.Add(sign)
 	}
@@ -113,6 +115,7 @@ func (q *queue) assign(to *quota) {
 		delete(from.queues, q)
 		from.restricted = slices.DeleteFunc(from.restricted, func(other *queue) bool { return other == q })
 	}
+	q.published.quota.Store(to)
 	if q.quota = to; to != nil {
 		count(to, 1)
 		to.wasReached = to.isAt(forSends) // for load

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"context"
+	"slices"
 
 	"github.com/hashicorp/raft"
 
@@ -36,7 +37,7 @@ func (f *FSM) Rehearse(ctx context.Context, fromMS, untilMS int64) (nowMS int64,
 		}
 	}
 	for err == nil {
-		next := min(f.NextDue(), f.NextPlanned())
+		next := min(f.NextDue(), f.NextPlanned(), f.NextFiring())
 		if next > untilMS {
 			return untilMS, nil
 		}
@@ -47,6 +48,13 @@ func (f *FSM) Rehearse(ctx context.Context, fromMS, untilMS int64) (nowMS int64,
 		for _, s := range f.PlannedUntil(nowMS) {
 			fire := &fsmpb.FireSchedule{Name: s.Name, PlannedMs: s.NextMs, NextMs: untilMS + 1}
 			apply(&fsmpb.Command{Op: &fsmpb.Command_FireSchedule{FireSchedule: fire}})
+		}
+		for _, queue := range slices.Sorted(slices.Values(f.DueQueues(nowMS))) {
+			fire := &fsmpb.FireCustomerSchedules{Firings: f.Firings(queue, nowMS, maxDuePerEntry)}
+			for _, one := range fire.Firings {
+				one.PlannedMs, one.NextMs = one.DueMs, untilMS+1
+			}
+			apply(&fsmpb.Command{Op: &fsmpb.Command_FireCustomerSchedules{FireCustomerSchedules: fire}})
 		}
 	}
 	return nowMS, err

@@ -47,7 +47,7 @@ func (f *FSM) Rewind(nowMS int64, next func(*fsmpb.Schedule) int64) {
 	r.records(&fsmpb.ClientSession{})(store.Clients())
 	r.records(&fsmpb.Set{})(store.SetsAfter(""))
 	r.records(&fsmpb.Quota{})(store.Quotas())
-	r.queues()
+	r.queues(next)
 	for _, id := range slices.Sorted(maps.Keys(s.scopes)) {
 		r.records(&fsmpb.StoredResults{})(store.Results(id))
 	}
@@ -154,21 +154,40 @@ func (r *rewind) apiKeys() {
 func (r *rewind) schedules(next func(*fsmpb.Schedule) int64) {
 	s := &fsmpb.Schedule{}
 	lower, upper := store.SchedulesAfter("")
+	r.change(lower, upper, s, func() { r.schedule(s, next) })
+}
+
+func (r *rewind) schedule(s *fsmpb.Schedule, next func(*fsmpb.Schedule) int64) {
+	planned := s.NextMs > r.to
+	if r.fields(s.ProtoReflect()); planned {
+		s.NextMs = next(s)
+	}
+}
+
+// customerSchedules rewinds the schedules of a queue and their list by time, and notes the first one in q.
+func (r *rewind) customerSchedules(q *fsmpb.Queue, next func(*fsmpb.Schedule) int64) {
+	s := &fsmpb.Schedule{}
+	q.Schedules.FirstMs = 0
+	lower, upper := store.CustomerSchedules(q.Id)
 	r.change(lower, upper, s, func() {
-		planned := s.NextMs > r.to
-		if r.fields(s.ProtoReflect()); planned {
-			s.NextMs = next(s)
+		if before := s.NextMs; before != 0 {
+			r.schedule(s, next)
+			r.move(store.PlannedKey(q.Id, before, s.Name), store.PlannedKey(q.Id, s.NextMs, s.Name), plannedValue(s))
+			lowerFirst(q.Schedules, s)
 		}
 	})
 }
 
 // queues forgets the deliveries that count for the rates of a queue. Those of long ago would count again, without a timer for their end.
-func (r *rewind) queues() {
+func (r *rewind) queues(next func(*fsmpb.Schedule) int64) {
 	q := &fsmpb.Queue{}
 	lower, upper := store.Queues()
 	r.change(lower, upper, q, func() {
 		q.Recent, q.InPeriod, q.Second, q.InSecond = nil, nil, 0, 0
 		r.fields(q.ProtoReflect())
+		if q.Schedules != nil {
+			r.customerSchedules(q, next)
+		}
 	})
 }
 

@@ -1334,6 +1334,102 @@ paths:
         '401': {$ref: '#/components/responses/Unauthenticated'}
         default: {$ref: '#/components/responses/Error'}
 
+  /v1/queues/{name}/schedules:
+    parameters:
+      - $ref: '#/components/parameters/QueueName'
+    post:
+      operationId: putCustomerSchedule
+      tags: [Schedules]
+      summary: Create or replace a customer schedule
+      description: |
+        A queue can have a schedule for each of your customers, up to its `max_schedules`. You need the right `send`. A replacement
+        with the same `cron` and `time_zone` keeps the next time, even one that is due, so you can safely repeat the request.
+
+        No planned time is sent twice. While the queue or its quota has no room for a producer, a schedule stays due. It then sends
+        one message for all the times that it has missed. Any other error skips that time.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/NewCustomerSchedule'}
+            example:
+              id: ada@example.com
+              cron: 0 9 * * *
+              time_zone: Asia/Tokyo
+              message: {MessageBody: '17', MessageGroupId: c17}
+      responses:
+        '200':
+          description: The schedule.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/CustomerSchedule'}
+              example: &customerSchedule
+                id: ada@example.com
+                queue: digests
+                cron: 0 9 * * *
+                time_zone: Asia/Tokyo
+                message: {MessageBody: '17', MessageGroupId: c17}
+                next: '2026-11-24T00:00:00Z'
+                last: '2026-11-23T00:00:00Z'
+                error: ''
+        '400': {$ref: '#/components/responses/InvalidRequest'}
+        '401': {$ref: '#/components/responses/Unauthenticated'}
+        '404': {$ref: '#/components/responses/QueueNotFound'}
+        '409':
+          description: |
+            - `limit_reached`: The queue is at its `max_schedules`, or the schedules would take more than half of its quota.
+          content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
+        '429':
+          description: |
+            - `queue_full`: The quota of the queue is full, and the schedule is new or larger than before.
+          content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
+        '507': {$ref: '#/components/responses/DiskLow'}
+        default: {$ref: '#/components/responses/Error'}
+    get:
+      operationId: listCustomerSchedules
+      tags: [Schedules]
+      summary: List the customer schedules of a queue
+      description: You need the right `receive`. Repeat the request with `after` until a response has no `next`.
+      parameters:
+        - {name: id, in: query, schema: {type: string}, description: Only the schedule with this ID. The list is empty if there is none.}
+        - name: group
+          in: query
+          schema: {type: string}
+          description: Only schedules with this `MessageGroupId`. A request examines 10,000 schedules, so a page can be empty and have `next`.
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 100}, description: The most schedules on a page.}
+        - {name: after, in: query, schema: {type: string}, description: The `next` of the previous page.}
+        - $ref: '#/components/parameters/Consistency'
+      responses:
+        '200':
+          description: The schedules, sorted by ID.
+          headers: {Link: {$ref: '#/components/headers/Link'}}
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/CustomerSchedules'}
+              example: {schedules: [*customerSchedule]}
+        '400': {$ref: '#/components/responses/InvalidRequest'}
+        '401': {$ref: '#/components/responses/Unauthenticated'}
+        '404': {$ref: '#/components/responses/QueueNotFound'}
+        default: {$ref: '#/components/responses/Error'}
+    delete:
+      operationId: deleteCustomerSchedule
+      tags: [Schedules]
+      summary: Delete a customer schedule
+      description: You need the right `send`. Jobs that the schedule has sent stay. You can safely repeat the request.
+      parameters:
+        - {name: id, in: query, required: true, schema: {type: string}, example: ada@example.com, description: The ID of the schedule.}
+      responses:
+        '200':
+          description: The queue has no schedule with this ID now.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/DeletedSchedule'}
+              example: {existed: true}
+        '400': {$ref: '#/components/responses/InvalidRequest'}
+        '401': {$ref: '#/components/responses/Unauthenticated'}
+        '404': {$ref: '#/components/responses/QueueNotFound'}
+        default: {$ref: '#/components/responses/Error'}
+
   /v1/schedules/{name}:
     parameters:
       - name: name
@@ -3401,7 +3497,7 @@ components:
          keep_finished, max_finished, fresh_attempts, topic, topics, delete_when_idle, tags,
          sqs_attributes, on_dead, limiter, limited_by, interruptible, max_schedules, labels,
          ready, leased, delayed, dead, finished, waiting, oldest_message_age, created, modified,
-         bytes, finished_bytes, stalled, held_back, demand]
+         bytes, finished_bytes, stalled, held_back, demand, schedules]
       properties:
         name: {type: string}
         message_count: {type: integer, description: The number of messages in all states.}
@@ -3624,6 +3720,7 @@ components:
         stalled: {type: boolean, description: 'The queue runs one job at a time to its end, because its jobs keep growing at three times its quota.'}
         held_back: {type: integer, format: int64, description: 'Ready jobs that cannot begin yet, because other jobs wait at 1.5 times the quota.'}
         demand: {type: integer, description: 'The leased jobs, and the ready ones that pauses and limits allow to start. Autoscale workers on it.'}
+        schedules: {type: integer, description: The number of its customer schedules. They count towards `bytes`.}
         pause: {$ref: '#/components/schemas/JobPause'}
         paused_groups: {type: integer, description: The number of groups that jobs have paused. It is missing if there are none.}
         keyless: {type: boolean, description: 'The queue belongs to an App and has had jobs, but none with a deduplication key. Otherwise it is missing.'}
@@ -3955,6 +4052,7 @@ components:
         Uncounted: {type: boolean, enum: [true], description: One of the current attempts has failed in a worker that counts no tries.}
         Restarts: {type: integer, description: 'Only with `Rollbacks`: how often the job has restarted, unless that is 0.'}
         Compensates: {$ref: '#/components/schemas/Compensated'}
+        Planned: {$ref: '#/components/schemas/Planned'}
     DeleteResult:
       type: object
       required: [ReceiptHandle, Deleted]
@@ -4575,6 +4673,7 @@ components:
         Restarts: {type: integer, description: How often the job has restarted.}
         Rollback: {$ref: '#/components/schemas/Rollback'}
         Compensates: {$ref: '#/components/schemas/Compensated'}
+        Planned: {$ref: '#/components/schemas/Planned'}
     Steps:
       type: array
       description: The entries of a job with durable steps, from oldest to newest.
@@ -5320,6 +5419,52 @@ components:
         MessageDeduplicationId: {$ref: '#/components/schemas/MessageDeduplicationID'}
         KeepSeconds: {$ref: '#/components/schemas/KeepSeconds'}
         IfExists: {$ref: '#/components/schemas/IfExists'}
+    NewCustomerSchedule:
+      type: object
+      additionalProperties: false
+      required: [id, cron, message]
+      description: The body and the attributes of the message can have 1 KiB together.
+      properties:
+        id: {type: string, minLength: 1, maxLength: 128, description: 'Any text that a `MessageDeduplicationId` can be, such as the ID of a customer.'}
+        cron: {$ref: '#/components/schemas/Cron'}
+        time_zone: {$ref: '#/components/schemas/TimeZone'}
+        message: {$ref: '#/components/schemas/ScheduledMessage'}
+    CustomerSchedules:
+      type: object
+      required: [schedules]
+      properties:
+        schedules: {type: array, items: {$ref: '#/components/schemas/CustomerSchedule'}}
+        next: {type: string, description: The `after` for the next page. It is missing at the end of the list.}
+    CustomerSchedule:
+      type: object
+      required: [id, queue, cron, time_zone, message, next, last, error]
+      properties:
+        id: {type: string}
+        queue: {type: string}
+        cron: {type: string}
+        time_zone: {type: string}
+        message: {$ref: '#/components/schemas/ScheduledMessage'}
+        next:
+          type: string
+          format: date-time
+          nullable: true
+          description: The next planned time, which is in the past while the schedule waits for room. It is `null` if the leader does not know the time zone.
+        last: {type: string, format: date-time, nullable: true, description: 'The last planned time, or `null` before the first one.'}
+        error: {type: string, description: 'The error code if the last message could not be sent, otherwise empty.'}
+        duplicate_of:
+          type: string
+          description: Only if the last message was skipped. It is the ID of the message that had its `MessageDeduplicationId`.
+    DeletedSchedule:
+      type: object
+      required: [existed]
+      properties:
+        existed: {type: boolean, description: Whether this request has deleted a schedule.}
+    Planned:
+      type: string
+      format: date-time
+      description: |
+        Only if a schedule has sent the job: the planned time, with the offset of the schedule's time zone. After missed times, it is
+        the newest one. It stays through retries and moves.
     Schedules:
       type: object
       required: [schedules]

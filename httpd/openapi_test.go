@@ -93,7 +93,7 @@ func TestCheckerFinds(t *testing.T) {
 			`"delay":0,"retention":0,"wait_time":0,"max_message_bytes":1024,"paused":false,"max_leased":1,"max_leased_per_group":0,"max_per_second":0,` +
 			`"max_per_period":0,"max_per_period_per_group":0,"rate_period":60,"fresh_attempts":false,"topic":false,"topics":[],"labels":[],"delete_when_idle":0,"workflow":false,"edition":1,"limiter":false,"interruptible":false,"max_schedules":0,"on_dead":"","limited_by":"",` +
 			`"fifo":false,"deduplication_window":0,"deduplicate_content":false,"deduplicate_per_group":false,"keep_finished":0,"max_finished":1,"tags":{},"sqs_attributes":{},"ready":0,"leased":0,"delayed":0,"dead":0,` +
-			`"finished":0,"waiting":0,"oldest_message_age":0,"created":"2027-01-15T08:00:00Z","modified":"2027-01-15T08:00:00Z","bytes":0,"finished_bytes":0,"stalled":false,"held_back":0,"demand":0}`)}
+			`"finished":0,"waiting":0,"oldest_message_age":0,"created":"2027-01-15T08:00:00Z","modified":"2027-01-15T08:00:00Z","bytes":0,"finished_bytes":0,"stalled":false,"held_back":0,"demand":0,"schedules":0}`)}
 	if err := c.check(good); err != nil {
 		t.Fatal(err)
 	}

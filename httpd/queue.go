@@ -64,6 +64,7 @@ func (d queueDetails) object() object {
 	})
 	o = append(o, member{"bytes", q.GetOpenBytes() + q.GetFinishedBytes()}, member{"finished_bytes", q.GetFinishedBytes()})
 	o = append(o, member{"stalled", q.GetStalled()}, member{"held_back", q.GetHeldBack()}, member{"demand", d.demand})
+	o = append(o, member{"schedules", q.GetSchedules()})
 	if q.GetKeyless() {
 		o = append(o, member{"keyless", true})
 	}

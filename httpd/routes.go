@@ -108,6 +108,9 @@ func routes() []route {
 		{http.MethodDelete, "/v1/schedules/:name", user, write, http.StatusNoContent, (*Server).deleteSchedule},
 		{http.MethodPost, "/v1/schedules/:name/run", user, write, http.StatusOK, (*Server).runSchedule},
 		{http.MethodGet, "/v1/schedules/:name/available", user, read, http.StatusNoContent, (*Server).checkScheduleName},
+		{http.MethodPost, "/v1/queues/:name/schedules", user, write, http.StatusOK, (*Server).putCustomerSchedule},
+		{http.MethodGet, "/v1/queues/:name/schedules", user, read, http.StatusOK, (*Server).listCustomerSchedules},
+		{http.MethodDelete, "/v1/queues/:name/schedules", user, write, http.StatusOK, (*Server).deleteCustomerSchedule},
 
 		{http.MethodPost, "/v1/sets", user, write, http.StatusCreated, (*Server).createSet},
 		{http.MethodGet, "/v1/sets", user, read, http.StatusOK, (*Server).listSets},

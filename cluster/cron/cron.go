@@ -141,19 +141,7 @@ func weekday(text string) int {
 
 // Next parses a valid expression and returns the first planned time after t.
 func Next(expression, zone string, t time.Time) (time.Time, error) {
-	z, err := Zone(zone)
-	if err != nil {
-		return time.Time{}, err
-	}
-	p, err := Parse(expression, z)
-	if err != nil {
-		return time.Time{}, err
-	}
-	next := p.Next(t)
-	if next.IsZero() {
-		return next, fmt.Errorf("%q never comes", expression)
-	}
-	return next, nil
+	return new(Cache).Next(expression, zone, t)
 }
 
 // Next returns the first planned time after t, or the zero time if there is none.

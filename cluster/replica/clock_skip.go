@@ -14,7 +14,7 @@ func (l *Leadership) Skip(idleAt uint64, limit time.Duration) bool {
 	l.writes.mu.Lock()
 	defer l.writes.mu.Unlock()
 	f := l.r.fsm
-	ms := min(f.NextDue(), f.NextPlanned()) - l.Now()
+	ms := min(f.NextDue(), f.NextPlanned(), f.NextFiring()) - l.Now()
 	if l.writes.pending > 0 || f.Applied() != idleAt || ms <= 0 {
 		return false
 	}

@@ -17,7 +17,7 @@ const maxFirings = 1_000
 
 // checkSchedules wakes fireSchedules if a schedule may be due earlier. It runs after every entry.
 func (l *Leadership) checkSchedules() {
-	next := l.r.fsm.NextPlanned()
+	next := min(l.r.fsm.NextPlanned(), l.r.fsm.FirstCustomerSchedule())
 	if l.nextPlanned.Swap(next) == next {
 		return
 	}
@@ -32,6 +32,7 @@ func (l *Leadership) checkSchedules() {
 func (l *Leadership) fireSchedules() {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
+	var plans cron.Cache
 	for {
 		select {
 		case <-l.ctx.Done():
@@ -41,27 +42,37 @@ func (l *Leadership) fireSchedules() {
 		}
 		now := l.clock.stamp()
 		// The clock can change its speed with each sample.
-		wait := time.Duration(min(l.r.fsm.NextPlanned()-now, clockSample.Milliseconds())) * time.Millisecond
-		if wait <= 0 {
-			wait = 0
-			if l.disksFull() || l.fire(now) != nil {
-				wait = retryPause
-			}
+		next := min(l.r.fsm.NextPlanned(), l.r.fsm.FirstCustomerSchedule(), now+clockSample.Milliseconds())
+		switch {
+		case next > now:
+			plans = cron.Cache{}
+			timer.Reset(time.Duration(next-now) * time.Millisecond)
+		case !l.disksFull() && l.fireDue(now, &plans):
+			timer.Reset(0)
+		default: // a look at the room of the queues needs no read and no write
+			timer.Reset(retryPause)
 		}
-		timer.Reset(wait)
 	}
+}
+
+// fireDue fires some due schedules, and reports whether that has succeeded. Customer schedules wait for the others.
+func (l *Leadership) fireDue(now int64, plans *cron.Cache) bool {
+	if l.r.fsm.NextPlanned() <= now {
+		return l.fire(now, plans) == nil
+	}
+	return l.fireCustomerSchedules(now, plans)
 }
 
 func (l *Leadership) disksFull() bool { return l.r.config.DisksFull != nil && l.r.config.DisksFull() }
 
 // fire proposes one message for each schedule that is due, also if several of its planned times have passed. It returns the last
 // error.
-func (l *Leadership) fire(now int64) (last *fsm.Error) {
+func (l *Leadership) fire(now int64, plans *cron.Cache) (last *fsm.Error) {
 	due := l.inTurns(l.r.fsm.PlannedUntil(now))
 	due = due[:min(len(due), maxFirings)]
 	done := make(chan *fsm.Error, len(due))
 	for _, s := range due {
-		c := &fsmpb.FireSchedule{Name: s.Name, PlannedMs: s.NextMs, NextMs: l.following(s, now)}
+		c := l.firingOf(s, now, plans)
 		l.submit(proposal{
 			data: encodeCommand(&fsmpb.Command{Op: &fsmpb.Command_FireSchedule{FireSchedule: c}}),
 			done: func(r *fsmpb.Result, err *fsm.Error) {
@@ -156,12 +167,14 @@ func keepFIFOOrder(view *fsm.View, turns []*fsmpb.Schedule) {
 	})
 }
 
-// following returns the next planned time after now, or 0 if this node cannot compute it.
-func (l *Leadership) following(s *fsmpb.Schedule, now int64) int64 {
-	next, err := cron.Next(s.Cron, s.TimeZone, time.UnixMilli(now))
+// firingOf returns the command for a due schedule. It has no next time if this node cannot compute that.
+func (l *Leadership) firingOf(s *fsmpb.Schedule, now int64, plans *cron.Cache) *fsmpb.FireSchedule {
+	_, planned, next, err := timesOf(plans, s.Cron, s.TimeZone, s.NextMs, now)
 	if err != nil {
 		l.r.log.Error("a schedule stops, because this node cannot compute its next time", "schedule", s.Name, "error", err)
-		return 0
 	}
-	return next.UnixMilli()
+	if l.r.fsm.Level() < fsm.PlannedLevel {
+		planned = ""
+	}
+	return &fsmpb.FireSchedule{Name: s.Name, PlannedMs: s.NextMs, NextMs: next, Planned: planned}
 }

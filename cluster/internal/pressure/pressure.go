@@ -176,6 +176,8 @@ func OfCommand(c *fsmpb.Command) (writes []Write) {
 		}
 	case *fsmpb.Command_CreateSet, *fsmpb.Command_CreateSchedule, *fsmpb.Command_FireSchedule:
 		return newJobs
+	case *fsmpb.Command_PutCustomerSchedule:
+		return []Write{{RejectedFrom: NoSends}}
 	case *fsmpb.Command_UpdateSchedule:
 		if !op.UpdateSchedule.GetSchedule().GetPaused() {
 			return newJobs

@@ -123,7 +123,7 @@ var Explanations = map[string]explanation{
 
 	fsm.CodeQueueNotEmpty:      {http.StatusConflict, "The queue was not deleted, because it is not empty. Its message_count is {count}."},
 	fsm.CodeHasSubscribers:     {http.StatusConflict, "The topic has {count} subscribers. End their subscriptions first, with remove_subscribers or their setting topics."},
-	fsm.CodeQueueInUse:         {http.StatusConflict, "The queue was not deleted, because another queue, a schedule, a set or a task sends to it. Its field needed_by counts them."},
+	fsm.CodeQueueInUse:         {http.StatusConflict, "The queue was not deleted, because another queue, a schedule, a set or a task sends to it. Its fields needed_by and schedules count them."},
 	fsm.CodeQueueExists:        {http.StatusConflict, "Queue with the given name already exists."},
 	fsm.CodeKeyReused:          {http.StatusConflict, "The Idempotency-Key was used for another request to this queue. Use a new key for each request."},
 	fsm.CodeMessageNotLeased:   {http.StatusConflict, "The message was returned or is dead, so its lease cannot be renewed. Receive the message again."},
@@ -143,6 +143,8 @@ var Explanations = map[string]explanation{
 	fsm.CodeTooManyQuotas:      {http.StatusConflict, "The cluster has {count} quotas, and the limit is {limit}. Delete a quota first."},
 	fsm.CodeTooManyObjects:     {http.StatusConflict, `The quota "{quota}" counts queues, schedules and open sets. It has {count}, and its max_objects is {limit}. Delete some, or ask an admin to raise the quota.`},
 	fsm.CodeTooManySchedules:   {http.StatusConflict, "The cluster has {count} schedules, and the limit is {limit}. Delete a schedule first."},
+	fsm.CodeMaxSchedules:       {http.StatusConflict, "The queue {name} has {count} customer schedules, and its max_schedules is {limit}. Raise max_schedules, or delete a schedule."},
+	fsm.CodeScheduleBytes:      {http.StatusConflict, `The customer schedules under the quota "{quota}" would have {count} bytes, and the limit is {limit}, which is half of its max_bytes. Delete some, or ask an admin to raise the quota.`},
 	fsm.CodeTooManyTasks:       {http.StatusConflict, "The cluster has {count} tasks that have not ended, and the limit is {limit}. Cancel a task first."},
 	fsm.CodeUserExists:         {http.StatusConflict, "A user with this name already exists. Choose another name."},
 	fsm.CodeLastAdmin:          {http.StatusConflict, "This is the last admin. Give another user the right admin first."},

@@ -143,6 +143,9 @@ func attributesOverhead(content []byte) (n int64) {
 		if field == 2 {
 			n += attributeOverhead + int64(size)/3 // a third more for base64
 		}
+		if field == 5 {
+			n += int64(len(`,"Planned":""`))
+		}
 		if field == 4 { // the value of an only child is shown twice, and a null is longer than its encoding
 			n += MaxResultBytes + EscapedBytes(content[:size])
 		}

@@ -139,6 +139,7 @@ type PeekedMessage struct {
 	Failures   []Failure  `json:"Failures"`
 	Source     string     `json:"DeadLetterQueueSource,omitempty"`
 	Topic      string     `json:"Topic,omitempty"` // from which it is a copy
+	Planned    string     `json:"Planned,omitempty"`
 
 	Keep     uint32     `json:"KeepSeconds,omitzero"`
 	Set      string     `json:"Set,omitempty"`
@@ -231,7 +232,7 @@ func peekedMessageOf(m *fsmpb.PeekedMessage) (PeekedMessage, error) {
 		WaitsFor: idOrNothing(m.GetWaitsFor()), ReplacedBy: idOrNothing(m.GetReplacedBy()),
 		StepCount: m.GetStepCount(), Steps: StepsOf(m.GetSteps()), Stop: stopOf(m.GetStop()), Restarts: m.GetRestarts(),
 		Waiting: waitingOf(m.GetWaiting()), Parent: parentOf(m.GetMessage().GetParent()), Topic: m.GetMessage().GetTopic(),
-		Rollback: rollbackOf(m.GetRollback()), Compensates: CompensatedOf(content.GetCompensates()),
+		Rollback: rollbackOf(m.GetRollback()), Compensates: CompensatedOf(content.GetCompensates()), Planned: content.GetPlanned(),
 	}, nil
 }
 

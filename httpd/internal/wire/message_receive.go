@@ -89,6 +89,7 @@ type ReceivedMessage struct {
 	Steps            []StepView        `json:"Steps,omitempty"`
 	Topic            string            `json:"Topic,omitempty"` // from which it is a copy
 	Compensates      *CompensatedView  `json:"Compensates,omitzero"`
+	Planned          string            `json:"Planned,omitempty"`
 
 	// Only with History.
 	LastAttempt bool      `json:"LastAttempt,omitzero"`
@@ -144,6 +145,7 @@ func ReceivedResponse(receiptKey []byte, received *fsmpb.ReceiveResult, system [
 			SystemAttributes: systemAttributes(system, d),
 			Topic:            d.GetMessage().GetTopic(),
 			Compensates:      CompensatedOf(content.GetCompensates()),
+			Planned:          content.GetPlanned(),
 			LastAttempt:      d.GetLast(), Failures: FailuresOf(d.GetFailures()), Steps: StepsOf(d.GetSteps()),
 			Tries: TriesOf(d), Uncounted: IsUncounted(received, d), Restarts: d.GetRestarts(),
 		})
