@@ -704,6 +704,7 @@ paths:
                 stalled: false
                 held_back: 0
                 demand: 2
+                schedules: 0
                 created: '2026-11-22T22:10:17Z'
                 modified: '2026-11-22T22:10:17Z'
         '400': {$ref: '#/components/responses/InvalidRequest'}

@@ -9,11 +9,14 @@ import (
 )
 
 // fireCustomerSchedules proposes one command with up to maxFirings due customer schedules, and waits for it. It returns false
-// if the command has failed, or if no queue with due schedules has room.
+// if the command has failed, or if there is no room for any of them.
 //
 // The queues get equal shares, so a million due schedules delay those of another queue by one command. Their order is random,
 // because the first ones get the last room of a common quota, and because there can be more queues than shares.
 func (l *Leadership) fireCustomerSchedules(now int64, plans *cron.Cache) bool {
+	if isLow := l.r.config.DisksLow; isLow != nil && isLow() {
+		return false
+	}
 	queues := l.r.fsm.DueQueues(now)
 	rand.Shuffle(len(queues), func(i, j int) { queues[i], queues[j] = queues[j], queues[i] })
 	queues = queues[:min(len(queues), maxFirings)]

@@ -45,6 +45,8 @@ type Config struct {
 	HasWorkers func(ctx context.Context, queue string) (found, complete bool)
 	// DisksFull reports whether schedules and moves of messages must wait for disk space. It can be nil.
 	DisksFull func() bool
+	// DisksLow does the same for customer schedules, which have the limits of producers.
+	DisksLow func() bool
 	// RejectsSends reports whether disks are too low for sends, and so for reruns. It can be nil.
 	RejectsSends func() bool
 	// LogHasMarker says that an earlier start has called RecordMarker, which makes that fact durable
