@@ -41,6 +41,8 @@
 // function restart then gives it new attempts. They can also correct its body, or rerun a
 // finished job (repair.go). To look at messages (peek.go) and learn why one waits (why.go), they need no log entry.
 //
+// A queue indexes its jobs by their labels (label_index.go, label_search.go), and the jobs that they send inherit these (label.go).
+//
 // A deduplication key prevents a job from being sent twice, and names the job until its end (key.go, key_index.go). A newer
 // job with the same key can replace it (if_exists.go). A worker can claim the key of a job that has none (key_claim.go).
 //

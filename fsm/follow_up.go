@@ -62,11 +62,11 @@ func (s *state) sendDuringRun(by *caller, q *queue, m *message, jobs []*fsmpb.Qu
 
 // sendChecked sends the jobs that checkFollowUps has accepted.
 func (s *state) sendChecked(by *caller, room *followUpRoom, jobs []*fsmpb.QueuedMessage) (sent []*fsmpb.SendResult) {
-	s.listened, s.borrowers = 0, room.borrowers
+	s.listened, s.borrowers, s.senderLabels = 0, room.borrowers, room.labels
 	for _, f := range jobs {
 		sent = append(sent, s.send(by, s.queues[f.Queue], []*fsmpb.NewMessage{f.Message}, room.sender).GetSend())
 	}
-	s.borrowers = nil
+	s.borrowers, s.senderLabels = nil, nil
 	for _, to := range room.passed {
 		s.awaitRoom(room.from, to)
 	}
@@ -167,10 +167,14 @@ func (s *state) checkFollowUps(by *caller, m *message, jobs []*fsmpb.QueuedMessa
 			fullAt, full = i, err
 		}
 	}
-	if full == nil && room.hasSubscribers && s.hasCopiedEnough() {
+	if full != nil {
+		return fullAt, full
+	}
+	if room.hasSubscribers && s.hasCopiedEnough() || !s.mayReadLabels(room.from) {
 		return 0, reject(CodeTooManyCopies)
 	}
-	return fullAt, full
+	room.labels = s.labelsToPassOn(room.from, m)
+	return 0, nil
 }
 
 // followUpRoom counts what the follow-up jobs of a job in the queue from will store.
@@ -184,6 +188,7 @@ type followUpRoom struct {
 	added    map[*queue]uint64
 	keys     map[keyInQueue]bool // of the new jobs
 	signals  map[keyInQueue][]*fsmpb.Step
+	labels   []*fsmpb.Attribute // of the sender
 
 	borrowers map[*queue]bool // their new jobs have borrowed bytes (see quota_share.go)
 	passed    []*queue        // they have no room, and get their jobs anyway (see limiter_target.go)

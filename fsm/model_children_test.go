@@ -33,6 +33,10 @@ func (m *model) call(by *modelCaller, q *modelQueue, x *modelMessage, w *fsmpb.W
 	if err := by.lacks(fsmpb.Verb_SEND, w.Queue); err != nil {
 		return err.Error
 	}
+	if m.cannotReadLabels(q) {
+		return &fsmpb.Error{Code: "busy"}
+	}
+	m.readLabels(q, x)
 	c := modelCall{Wait: proto.CloneOf(w), by: by, from: q, to: m.queues[w.Queue], parent: x}
 	for _, item := range c.Children {
 		m.inheritGroup(q, x, c.to, item)
@@ -80,7 +84,7 @@ func (m *model) sendChild(c modelCall, index uint32, item *fsmpb.NewMessage) *mo
 		item = proto.CloneOf(item)
 		item.Priority = 2
 	}
-	child := m.push(c.by.id, c.to, item, "", set, nil)
+	child := m.push(c.by.id, c.to, m.inherit("a child", c.from, c.parent, c.to, item), "", set, nil)
 	child.borrowed = m.borrowers[c.to]
 	m.await(c, index, c.to, child)
 	return child

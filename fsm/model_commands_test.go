@@ -216,7 +216,7 @@ func (s *speaker) send(t *rapid.T, queue string) *fsmpb.SendMessage {
 
 // message returns one that the queue accepts, with few exceptions.
 func (s *speaker) message(t *rapid.T, queue string, content []byte) *fsmpb.NewMessage {
-	m := s.withExtras(t, &fsmpb.NewMessage{Content: content, Group: one(t, "group", []string{"", "", "g1", "g2", "g3"}), Key: s.deduplicationKey(t)})
+	m := s.withExtras(t, &fsmpb.NewMessage{Content: withLabels(t, content), Group: one(t, "group", []string{"", "", "g1", "g2", "g3"}), Key: s.deduplicationKey(t)})
 	s.withIfExists(m, s.ifExists(t, m.Key))
 	if q := s.model.queues[queue]; q != nil && q.settings.Fifo != 0 && !rarely(t, "invalid", 20) {
 		m.Group = one(t, "group", []string{"g1", "g2", "g3"})

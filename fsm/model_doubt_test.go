@@ -15,6 +15,9 @@ import (
 // keepDoubtful runs just before a commit succeeds.
 func (m *model) keepDoubtful(x *modelMessage) {
 	q, _ := m.locate(x.number)
+	if len(x.compensations()) > 0 {
+		m.readLabels(q, x)
+	}
 	for _, e := range x.compensations() {
 		if m.level < 7 || m.blocksCompensation(q, e) || !x.isInDoubt(e.Name) {
 			continue

@@ -77,7 +77,7 @@ func (c *modelCaller) lacksAny(jobs []*fsmpb.QueuedMessage) *fsmpb.Error {
 }
 
 func (m *model) sendEach(by *modelCaller, from *modelQueue, x *modelMessage, jobs []*fsmpb.QueuedMessage) (sent []*fsmpb.SendResult) {
-	m.listened = 0
+	m.listened, m.sendingIn = 0, from
 	last, passed := m.sent, m.passed
 	for _, f := range jobs {
 		sent = append(sent, m.send(by, m.queues[f.Queue], []*fsmpb.NewMessage{f.Message}, x).GetSend())
@@ -250,9 +250,10 @@ func (m *model) cannotSend(by *modelCaller, q *modelQueue, x, ending *modelMessa
 	if len(full) > 0 {
 		return full[0], &fsmpb.Error{Code: CodeQueueFull}
 	}
-	if copied > 0 && m.copied >= m.budget.copiesBytes {
+	if copied > 0 && m.copied >= m.budget.copiesBytes || m.cannotReadLabels(q) {
 		return 0, &fsmpb.Error{Code: "busy"}
 	}
+	m.readLabels(q, x)
 	return 0, nil
 }
 

@@ -173,7 +173,7 @@ func (m *model) bequeath(q *modelQueue, x *modelMessage, last uint64, unread []*
 			Content: encode(&fsmpb.Content{Body: passed[0].Value}), DelayS: new(uint32),
 			Key: x.key, IfExists: sendAsSignal, Group: x.group, Priority: x.priority, KeepS: x.sentKeepS,
 		}
-		heir, passed = m.pushWithKey(*cmp.Or(passed[0].Sender, &x.sender), q, n, nil, nil), passed[1:]
+		heir, passed = m.pushWithKey(*cmp.Or(passed[0].Sender, &x.sender), q, m.inherit("a successor", q, x, q, n), nil, nil), passed[1:]
 	}
 	for _, e := range passed {
 		m.addSignal(q, heir, e)

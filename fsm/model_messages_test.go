@@ -11,7 +11,7 @@ import (
 // send stores messages. parent is the job that they follow, or nil.
 func (m *model) send(by *modelCaller, q *modelQueue, messages []*fsmpb.NewMessage, parent *modelMessage) *fsmpb.Result {
 	if q.isTopic() {
-		return m.publish(by, q, messages, parent != nil)
+		return m.publish(by, q, messages, parent)
 	}
 	result := &fsmpb.SendResult{Queue: q.id, First: m.sent + 1}
 	for i, n := range messages {
@@ -69,7 +69,7 @@ func (m *model) send(by *modelCaller, q *modelQueue, messages []*fsmpb.NewMessag
 			}
 			continue
 		}
-		m.pushWithKey(by.id, q, n, set, older)
+		m.pushWithKey(by.id, q, m.inherit("a follow-up job", m.sendingIn, parent, q, n), set, older)
 		result.Stored++
 	}
 	return &fsmpb.Result{Value: &fsmpb.Result_Send{Send: result}}
@@ -171,7 +171,7 @@ func (q *modelQueue) due(place string) store.Due {
 
 var places = map[store.DueKind]string{
 	store.DueDelayed: "delayed", store.DueLeased: "leased", store.DueKey: "keys", store.DueRetention: "retention", store.DueRate: "rate",
-	store.DueFinished: "finished", store.DueGroupRate: "group rates", store.DueNotices: "notices",
+	store.DueFinished: "finished", store.DueGroupRate: "group rates", store.DueNotices: "notices", store.DueLabels: "labels",
 }
 
 func (m *model) queueOf(d store.Due) *modelQueue {

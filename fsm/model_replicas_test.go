@@ -115,6 +115,7 @@ func (c *comparison) logActions() map[string]func(*rapid.T) {
 		"limiters 2":   c.shareLimits,
 		"crowd sets":   c.crowdSets,
 		"crowd timers": c.crowdTimers,
+		"labels":       c.relabel,
 		"quotas":       c.reachQuotas,
 		"pause":        c.pause,
 		"jobs pause":   c.pauseByJobs,
@@ -465,6 +466,7 @@ func (c *comparison) compare(t *rapid.T, r *modelReplica) {
 	c.model.wantState(t, r.FSM)
 	c.model.wantJobs(t, r.FSM)
 	c.model.wantSets(t, r.FSM)
+	c.model.wantLabels(t, r.FSM)
 }
 
 // settle ends the round of a replica. It also compares what queries find, and its records with those of the first replica.

@@ -42,7 +42,8 @@ func (s *speaker) options(t *rapid.T, commits bool) *fsmpb.RollbackOptions {
 		return o
 	}
 	to := s.queue(t)
-	n := s.message(t, to, withBody(one(t, "refund", []string{"all", "half", ""})).Content)
+	n := s.message(t, to, nil)
+	n.Content = withBody(one(t, "refund", []string{"all", "half", ""})).Content
 	if !rarely(t, "compensation with any options", 20) {
 		n.Key, n.IfExists, n.Set = "", byWindow, ""
 	}

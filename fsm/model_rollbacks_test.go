@@ -311,6 +311,7 @@ func (m *model) rollBack(q *modelQueue, x *modelMessage) {
 		return
 	}
 	m.moved += m.moveCost(x)
+	m.readLabels(q, x)
 	for _, e := range x.compensations() {
 		if m.blocksCompensation(q, e) {
 			m.warn(WarnRollbackBlocked, e.Queue)
@@ -349,7 +350,7 @@ func (m *model) blocksCompensation(q *modelQueue, e *fsmpb.Step) bool {
 func (m *model) sendCompensation(q *modelQueue, x *modelMessage, e *fsmpb.Step, n *fsmpb.NewMessage) *modelMessage {
 	to := m.queues[e.Queue]
 	n.Content = encode(&fsmpb.Content{Body: e.Value, Compensates: m.undone(q, x, e.Name)})
-	sent := m.push(*e.Sender, to, n, "", nil, nil)
+	sent := m.push(*e.Sender, to, m.inherit("a compensation", q, x, to, n), "", nil, nil)
 	m.protect(to, m.now)
 	sent.kept, e.Child = true, sent.number
 	return sent

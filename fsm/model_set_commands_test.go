@@ -71,7 +71,8 @@ func (s *speaker) setCommand(t *rapid.T, queue string) *fsmpb.Command {
 func (s *speaker) newSet(t *rapid.T, name, queue string) *fsmpb.CreateSet {
 	c := &fsmpb.CreateSet{Name: name, Queue: queue}
 	if draw(t, "only counts", 0, 4) < 4 {
-		c.Message = s.message(t, queue, encode(&fsmpb.Content{Body: setBody}))
+		c.Message = s.message(t, queue, nil)
+		c.Message.Content = encode(&fsmpb.Content{Body: setBody})
 		c.Message.Key, c.Message.Set, c.Message.IfExists = "", "", fsmpb.IfExists_BY_WINDOW
 	}
 	return c

@@ -71,7 +71,7 @@ func (s *speaker) settings(t *rapid.T, name string) *fsmpb.QueueSettings {
 	if oneIn(t, "subscriber", 2) {
 		o.Topics = s.topics(t)
 	}
-	o.LimitedBy = s.limitedBy(t)
+	o.LimitedBy, o.Labels = s.limitedBy(t), s.labels(t)
 	if rarely(t, "settings that may not fit", 12) {
 		o.DeadLetterQueue = s.queue(t)
 		if rarely(t, "on_dead", 2) {
@@ -139,6 +139,9 @@ func (s *speaker) update(t *rapid.T, name string) *fsmpb.UpdateQueue {
 	}
 	if rarely(t, "with limited_by", max(2, n)) {
 		u.LimitedBy = &o.LimitedBy
+	}
+	if s.model.level >= 7 && rarely(t, "with labels", max(2, n)) {
+		u.Labels = &fsmpb.LabelList{Names: o.Labels}
 	}
 	if oneIn(t, "with topics", 4) {
 		u.Topics = &fsmpb.TopicList{Names: o.Topics}

@@ -56,7 +56,7 @@ func (q *modelQueue) invalid(n *fsmpb.NewMessage) string {
 		n.IfExists != fsmpb.IfExists_BY_WINDOW && q.keyOf(n) == "",
 		q.settings.Fifo != 0 && isReplacement(n):
 		return CodeInvalid
-	case q.settings.MaxMessageBytes > 0 && len(n.Content) > int(q.settings.MaxMessageBytes),
+	case q.settings.MaxMessageBytes > 0 && min(len(n.Content), ContentBytes(contentOf(n.Content))) > int(q.settings.MaxMessageBytes),
 		n.IfExists == sendAsSignal && len(contentOf(n.Content).Body) > 256<<10:
 		return CodeMessageTooLong
 	case q.settings.RetentionS > 0 && n.GetDelayS() >= q.settings.RetentionS:

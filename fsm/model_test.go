@@ -53,6 +53,7 @@ type model struct {
 	remains  map[uint64]int           // job that has ended -> the entries that it has left to a timer
 
 	endingIn  *modelQueue // the home of the job whose delete sends follow-up jobs; nil: none
+	sendingIn *modelQueue // the queue of the job whose follow-up jobs are being sent
 	endingKey string      // the key of this job
 
 	clients  map[clientName]*modelClient
@@ -102,6 +103,8 @@ type modelQueue struct {
 	trimmed  uint64
 
 	rolledBack uint64
+
+	indexedUpTo, indexFrom uint64 // while it has the timer "labels", the jobs between them are not indexed
 
 	modelLimits
 
@@ -245,6 +248,8 @@ func (m *model) advance(now int64) {
 			handled, more = m.finishedDue(m.queueOf(d))
 		case store.DueNotices:
 			handled, more = m.noticesDue(m.queueOf(d))
+		case store.DueLabels:
+			handled, more = m.labelsDue(m.queueOf(d))
 		case store.DueQuota:
 			handled = m.quotaDue(d.Owner)
 		case store.DueOrphans:
@@ -379,6 +384,7 @@ func (m *model) updateQueue(by *modelCaller, c *fsmpb.UpdateQueue) *fsmpb.Result
 	}
 	m.setLimiter(q, next.LimitedBy)
 	m.updateSwitches(q, c)
+	m.setLabels(q, next.Labels)
 	if next.MaxLeasedPerGroup != q.settings.MaxLeasedPerGroup {
 		m.beginLineReview(q)
 	}

@@ -107,7 +107,8 @@ func (m *model) unsubscribe(topic *modelQueue, names []string) {
 }
 
 // publish gives each message to all subscribers that can take it, or to none if a blocking one cannot.
-func (m *model) publish(by *modelCaller, topic *modelQueue, messages []*fsmpb.NewMessage, isFollowUp bool) *fsmpb.Result {
+func (m *model) publish(by *modelCaller, topic *modelQueue, messages []*fsmpb.NewMessage, parent *modelMessage) *fsmpb.Result {
+	isFollowUp := parent != nil
 	result, subscribers := &fsmpb.SendResult{Queue: topic.id, First: m.sent + 1}, m.subscribers(topic)
 	m.sent += uint64(len(messages))
 	for i, n := range messages {
@@ -141,7 +142,7 @@ func (m *model) publish(by *modelCaller, topic *modelQueue, messages []*fsmpb.Ne
 		if !isFollowUp {
 			m.listened = 0
 		}
-		m.copy(by, topic, n)
+		m.copy(by, topic, n, parent)
 		result.Stored++
 	}
 	return &fsmpb.Result{Value: &fsmpb.Result_Send{Send: result}}
@@ -164,7 +165,7 @@ func (m *model) cannotCopy(topic *modelQueue, n *fsmpb.NewMessage) (code string)
 	return code
 }
 
-func (m *model) copy(by *modelCaller, topic *modelQueue, n *fsmpb.NewMessage) {
+func (m *model) copy(by *modelCaller, topic *modelQueue, n *fsmpb.NewMessage, parent *modelMessage) {
 	m.copied += m.copiesBytes(topic, n)
 	if topic.topics.Published++; len(m.subscribers(topic)) == 0 {
 		topic.topics.Unheard++
@@ -172,7 +173,7 @@ func (m *model) copy(by *modelCaller, topic *modelQueue, n *fsmpb.NewMessage) {
 	served := m.servedListeners(topic, n, func(q *modelQueue) int { return len(q.messages) }, &m.listened)
 	for _, q := range m.subscribers(topic) {
 		if m.blocks(q, topic) || served[q] {
-			m.push(by.id, q, n, "", nil, nil).topic = m.nameOf(topic)
+			m.push(by.id, q, m.inherit("a copy", m.sendingIn, parent, q, n), "", nil, nil).topic = m.nameOf(topic)
 		} else if q.topics.Missed++; q.isTemporary() {
 			topic.topics.Missed++
 		}

@@ -18,7 +18,7 @@ func (s *scenario) send(queue string, bodies []string, a arguments) string {
 	c := &fsmpb.SendMessage{Queue: queue}
 	for _, body := range bodies {
 		body += strings.Repeat(".", max(0, int(s.number(a, "bytes", 0))-len(body)))
-		content, err := proto.Marshal(&fsmpb.Content{Body: body, TraceHeader: a.options["trace"]})
+		content, err := proto.Marshal(&fsmpb.Content{Body: body, Attributes: attributesOf(a), TraceHeader: a.options["trace"]})
 		if err != nil {
 			s.t.Fatal(err)
 		}

@@ -49,7 +49,7 @@ func (s *scenario) planned(a arguments) int64 {
 }
 
 func (s *scenario) message(body string, a arguments) *fsmpb.NewMessage {
-	content, err := proto.Marshal(&fsmpb.Content{Body: body})
+	content, err := proto.Marshal(&fsmpb.Content{Body: body, Attributes: attributesOf(a)})
 	if err != nil {
 		s.t.Fatal(err)
 	}

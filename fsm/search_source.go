@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
-	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
 // The scans of a source begin short, because the page may need few of its jobs. They double, because
@@ -64,15 +63,6 @@ func (s *jobSource) readLists() {
 		})
 	}
 	slices.Sort(s.ahead)
-}
-
-// scanCandidates visits the jobs after a number that may match a filter, in ascending order, until
-// visit returns false. record is that of store.MessageKey, or nil if the scan has not read it.
-func (v *View) scanCandidates(q *fsmpb.Queue, _ *fsmpb.MessageFilter, after uint64, visit func(number uint64, record []byte) bool) {
-	_, upper := store.Messages(q.Id)
-	v.scan(store.MessageKey(q.Id, after+1), upper, func(key, value []byte) bool {
-		return visit(store.Number(key), value)
-	})
 }
 
 // refill scans further, and returns the work that it has done.

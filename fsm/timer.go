@@ -73,7 +73,7 @@ func (s *state) hasOwner(d store.Due) bool {
 func (s *state) timerField(d store.Due) (field *int64) {
 	switch d.Kind {
 	case store.DueDelayed, store.DueLeased, store.DueKey, store.DueRetention, store.DueRate, store.DueFinished, store.DueGroupRate,
-		store.DueNotices:
+		store.DueNotices, store.DueLabels:
 		if q := s.byID[d.Owner]; q != nil && q.hasTimer(d.Kind) {
 			field = q.due(d.Kind)
 		}
@@ -120,7 +120,7 @@ func (s *state) unschedule(q *queue, kind store.DueKind) { s.setTimer(q.due(kind
 // hasTimer reports whether the record of a queue has the part with the time of a timer.
 func (q *queue) hasTimer(kind store.DueKind) bool {
 	return (kind != store.DueFinished || q.rec.Finished != nil) && (kind != store.DueGroupRate || q.rec.GroupRates != nil) &&
-		(kind != store.DueNotices || q.rec.Notices != nil)
+		(kind != store.DueNotices || q.rec.Notices != nil) && (kind != store.DueLabels || q.rec.Unindexed != nil)
 }
 
 // due returns when a timer of the queue expires; 0: there is none.
@@ -140,6 +140,8 @@ func (q *queue) due(kind store.DueKind) *int64 {
 		return &q.rec.GroupRates.DueMs
 	case store.DueNotices:
 		return &q.rec.Notices.DueMs
+	case store.DueLabels:
+		return &q.rec.Unindexed.DueMs
 	}
 	return &q.rec.DelayDueMs
 }

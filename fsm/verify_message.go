@@ -36,6 +36,7 @@ func (v *queueVerifier) message(key []byte, content *fsmpb.Message) {
 		v.retention(m, content)
 	}
 	v.indexed(m)
+	v.labelled(m, content)
 	v.addBytes(m)
 	v.steps(m)
 	v.wait(m, content)

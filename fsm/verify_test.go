@@ -99,6 +99,10 @@ try bound r8 charge
 change-visibility bound r8 visibility=30s output=paged fill=3000
 call bound r8 labels to=parts children=2
 call bound r9 labels to=parts children=1
+create-queue labelled labels=order
+send labelled indexed attributes=order:1
+create-queue relabelled
+send relabelled older
 create-queue noticed on-dead=missing
 send noticed dies name=dies
 return noticed name:dies dead=yes
@@ -106,6 +110,7 @@ delete gone name:long
 pause-cluster
 delete bound name:parent
 purge-queue purged
+update-queue relabelled labels=order
 ----`)
 	for _, out := range []string{first, second, third} {
 		if _, results, _ := strings.Cut(out, "----"); strings.Contains(results, "error") {
@@ -186,7 +191,7 @@ func TestVerifyFindsDamageOfEveryRecord(t *testing.T) {
 		if len(key) > 2 {
 			s.finds("", records{key[:2]: value})
 		}
-		if strings.Contains("DEKLNReghimrstvwx", key[:1]) {
+		if strings.Contains("DEHJKLNReghimrstvwx", key[:1]) {
 			s.finds("of the deleted", records{key[:1] + "\x01" + key[2:]: value})
 		}
 	}

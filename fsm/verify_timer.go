@@ -16,6 +16,7 @@ var timerPurposes = map[store.DueKind]string{
 	store.DueOrphans: "purged children", store.DueRemains: "the entries of a job that is gone",
 	store.DueFamily: "the children of a job that has ended", store.DueNotices: "notices of deaths",
 	store.DueCount: "the bytes of older jobs", store.DueQuota: "the finished jobs of a quota",
+	store.DueLabels: "the labels of older jobs",
 }
 
 // ownersOfTimers reads all timers. One without an owner is harmless, because advance drops it.
@@ -76,7 +77,7 @@ func (v *queueVerifier) timersOfQueue() {
 	}
 	for _, kind := range [...]store.DueKind{
 		store.DueDelayed, store.DueLeased, store.DueRetention, store.DueKey, store.DueRate, store.DueFinished, store.DueGroupRate,
-		store.DueNotices,
+		store.DueNotices, store.DueLabels,
 	} {
 		if q.hasTimer(kind) {
 			v.recordsTimer(v.name, store.Due{At: *q.due(kind), Kind: kind, Owner: v.id})

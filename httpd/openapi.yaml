@@ -3842,8 +3842,9 @@ components:
       description: The content of the message. Body and attributes can have 1 MiB together.
     MessageAttributes:
       type: object
-      maxProperties: 10
-      description: Up to 10 attributes. Each has a name of 1 to 256 bytes and a string or a typed value.
+      description: |
+        A send can have up to 10 attributes. Each has a name of 1 to 256 bytes and a string or a typed value. A stored message
+        can have more, because inherited `labels` and the attributes of a notice count for no limit.
       additionalProperties:
         oneOf:
           - type: string

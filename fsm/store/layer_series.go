@@ -14,6 +14,7 @@ const (
 	messageSeries = iota
 	stateSeries
 	indexSeries
+	hashesSeries
 	stepSeries
 	readySeries
 	finishedSeries
@@ -31,6 +32,8 @@ func seriesKind(key []byte) int {
 		return stateSeries
 	case t == tableIndexOf && n == 17:
 		return indexSeries
+	case t == tableHashes && n == 17:
+		return hashesSeries
 	case t == tableStep && n == 19:
 		return stepSeries
 	case t == tableReady && n == 19 && key[queueKeyBytes] == 0:

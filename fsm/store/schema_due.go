@@ -39,6 +39,7 @@ const (
 	DueNotices   DueKind = 18 // the notices of a queue may have room now. The owner is the queue ID
 	DueCount     DueKind = 19 // the bytes of more older jobs are counted
 	DueQuota     DueKind = 20 // finished jobs give way. The owner is the ID of the quota
+	DueLabels    DueKind = 21 // more older jobs of a queue are indexed. The owner is the queue ID
 )
 
 // Due is a timer, stored as a key under 'd'.
