@@ -27,6 +27,9 @@ func declareApp(s shape) (a *app.App, queues []string) {
 		if s.history > 0 {
 			o = app.Options[string]{MaxFinished: max(1, int(float64(s.history)*weights.share(i)))}
 		}
+		if s.labels {
+			o.Labels = []string{"order", "region"}
+		}
 		if s.once {
 			o.DeduplicationWindow = onceWindow
 		}

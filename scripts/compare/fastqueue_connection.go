@@ -36,6 +36,12 @@ func (c *fastQueueConnection) message() client.Message {
 	if c.shape.keys {
 		m.Key = "order-" + strconv.FormatUint(rand.Uint64(), 16)
 	}
+	if c.shape.labels { // a new order for each job is the most that an index can cost
+		m.Attributes = map[string]client.Attribute{
+			"order":  client.StringAttribute(strconv.FormatUint(rand.Uint64(), 16)),
+			"region": client.StringAttribute("region-" + strconv.Itoa(rand.N(10))),
+		}
+	}
 	if c.shape.once {
 		m.Key, m.IfExists = c.onceKey(c.onceKeys.Add(1)), client.IfExistsOnce
 	}

@@ -81,7 +81,7 @@ func parseOptions(args []string) (*options, error) {
 	f.Visit(func(set *flag.Flag) { given = append(given, set.Name) })
 	if o.rounds > 0 && !otherThan(given, "write", "tree", "dir", "rounds", "duration", "expiring-duration", "key-window", "memory-duration", "scale") { // the whole comparison
 		waiting, o.sizing = strconv.Itoa(tenMillion), true
-		chosen = strings.Join([]string{chosen, "zones", "producers", jobsMemory, jobsExpiring, appJobs, appMedium, appRunning, onceJobs, manyWorkers}, ",")
+		chosen = strings.Join([]string{chosen, "zones", "producers", jobsMemory, jobsExpiring, appJobs, appLabels, appMedium, appRunning, onceJobs, manyWorkers}, ",")
 	}
 	if o.from != "" && otherThan(given, "from", "write", "tree", "dir") {
 		return nil, errors.New("--from uses the flags of its file: give only --write, --tree or --dir with it")

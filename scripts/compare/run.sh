@@ -8,8 +8,8 @@
 #   scripts/compare/run.sh --systems fastqueue-wal --base v1.0  this tree and another commit, each with its own client
 #   scripts/compare/run.sh --systems fastqueue-wal --rounds 0 --shapes jobs-512 --profiles /tmp/profiles     CPU profiles of one load
 #
-# The long queue (--waiting), the other clusters (--sizing) and the shapes zones, producers, jobs-memory, jobs-expiring, app, app-2k, app-running, once and workers
-# are part of a run unless it has a flag that selects loads or systems.
+# The long queue (--waiting), the other clusters (--sizing) and the shapes zones, producers, jobs-memory, jobs-expiring, app, app-labels, app-2k, app-running,
+# once and workers are part of a run unless it has a flag that selects loads or systems.
 set -euo pipefail
 cd "$(dirname "$0")"
 # shellcheck source=scripts/check/environment.sh

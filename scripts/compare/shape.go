@@ -30,6 +30,7 @@ type shape struct {
 	groups     int  // each message has a random one of this many groups
 	priorities int  // each message has a random one of this many priorities
 	keys       bool // each message has its own key
+	labels     bool // the queues index two attributes of each message
 	kept       bool // each job stays with a result as large as its body
 
 	library   string        // a program with this library makes the calls (producer.go)
@@ -68,6 +69,7 @@ const (
 	jobsExpiring   = "jobs-expiring"
 	jobsMemory     = "jobs-memory"
 	appJobs        = "app"
+	appLabels      = "app-labels"
 	appMedium      = "app-2k"
 	appRunning     = "app-running"
 	onceJobs       = "once"
@@ -116,6 +118,8 @@ func shapes() []shape {
 		{name: jobsExpiring, title: "jobs with expiring keys and results", clients: 16, callers: 32, messages: 1, call: connection.send, jobs: true, oursOnly: true, keys: true, kept: true},
 		{name: appJobs, title: "App: 20 job types, 500,000 kept jobs", clients: 4, callers: 128, messages: 1, call: connection.send, jobs: true, oursOnly: true,
 			workers: 4, slots: 64, queues: 20, history: 500_000, fill: 550_000, count: 450_000},
+		{name: appLabels, title: "App: the same with two labels", clients: 4, callers: 128, messages: 1, call: connection.send, jobs: true, oursOnly: true,
+			workers: 4, slots: 64, queues: 20, history: 500_000, fill: 550_000, count: 450_000, labels: true},
 		{name: appMedium, title: "App: bodies of 2 KiB, 150,000 kept jobs", clients: 4, callers: 128, messages: 1, call: connection.send, jobs: true, oursOnly: true,
 			workers: 4, slots: 64, queues: 20, body: mediumBody, history: 150_000, fill: 170_000, count: 130_000},
 		{name: appRunning, title: "App: 10,000 running jobs", clients: 4, callers: 2500, messages: 1, call: connection.send, jobs: true, oursOnly: true,
