@@ -31,6 +31,8 @@ type CustomerSchedule struct {
 	Last *time.Time `json:"last"`
 	// Error is the code of the error that has prevented the last message, if any.
 	Error string `json:"error"`
+	// DuplicateOf is as in Schedule.
+	DuplicateOf string `json:"duplicate_of,omitempty"`
 }
 
 // ScheduleFor creates or replaces the customer schedule with an ID, which can be any text that a

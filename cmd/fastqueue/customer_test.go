@@ -115,6 +115,8 @@ func (f fieldTest) customerSchedules() {
 	f.wantFailure(cli.ExitUsage, "time_zone", set("a/b", "--time-zone", "Tokyo")...)
 	f.wantFailure(cli.ExitUsage, "--group", command("list", "--group", "")...)
 	f.wantFailure(cli.ExitUsage, "ID", command("list", "")...)
+	f.wantSaid([]string{"queue", "delete", "--prefix", f.name, "--dry-run"}, "2 schedules")
+	f.wantFailure(cli.ExitConflict, "schedule", "queue", "delete", f.name, "--if-empty")
 	f.out(command("delete", "a/b")...)
 	f.wantFailure(cli.ExitNotFound, "no customer schedule a/b", command("delete", "a/b")...)
 	f.wantOutput("BODY zoe", command("list")...)

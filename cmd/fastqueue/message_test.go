@@ -99,7 +99,7 @@ func TestJobsDoNotGetTheWorkersCredentials(t *testing.T) {
 	slices.Sort(got)
 	want := []string{"COLOUR=blue", "FASTQUEUE_LAST_ATTEMPT=", "FASTQUEUE_LAST_ERROR=",
 		"FASTQUEUE_MESSAGE_ATTRIBUTES={}", "FASTQUEUE_MESSAGE_GROUP=", "FASTQUEUE_MESSAGE_ID=m1", "FASTQUEUE_MESSAGE_KEY=", "FASTQUEUE_MESSAGE_SET=",
-		"FASTQUEUE_MESSAGE_TOPIC=", "FASTQUEUE_PROGRESS_FD=3", "FASTQUEUE_QUEUE=jobs",
+		"FASTQUEUE_MESSAGE_TOPIC=", "FASTQUEUE_PLANNED=", "FASTQUEUE_PROGRESS_FD=3", "FASTQUEUE_QUEUE=jobs",
 		"FASTQUEUE_RECEIVE_COUNT=0", "FASTQUEUE_SENT=-", "FASTQUEUE_URL=" + node.URL}
 	if !slices.Equal(got, want) {
 		t.Errorf("the job's environment has %q, want %q", got, want)

@@ -91,10 +91,7 @@ func customerTable(schedules ...client.CustomerSchedule) func(*tabwriter.Writer)
 	return func(t *tabwriter.Writer) {
 		fmt.Fprintln(t, "ID\tCRON\tTIME ZONE\tNEXT\tLAST\tGROUP\tBODY")
 		for _, s := range schedules {
-			last := cli.ShownTime(s.Last)
-			if s.Error != "" {
-				last += " not sent: " + s.Error
-			}
+			last := cli.ShownTime(s.Last) + lastOutcome(s.Error, s.DuplicateOf, s.Message.IfExists)
 			fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", cli.OneLine(s.ID), cli.OneLine(s.Cron), s.TimeZone,
 				cli.ShownTime(s.Next), last, job.BodyCell(s.Message.Group), job.BodyCell(s.Message.Body))
 		}

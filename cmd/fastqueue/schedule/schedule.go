@@ -161,17 +161,23 @@ func scheduleTable(schedules ...client.Schedule) func(*tabwriter.Writer) {
 			if s.Paused {
 				next = "paused"
 			}
-			last := cli.ShownTime(s.Last)
-			if s.Error != "" {
-				last += " not sent: " + s.Error
-			} else if s.DuplicateOf != "" && s.Message.IfExists == client.IfExistsSignal {
-				last += " as a signal to " + s.DuplicateOf
-			} else if s.DuplicateOf != "" {
-				last += " skipped: duplicate of " + s.DuplicateOf
-			}
+			last := cli.ShownTime(s.Last) + lastOutcome(s.Error, s.DuplicateOf, s.Message.IfExists)
 			fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", s.Name, s.Cron, s.TimeZone, s.Queue, next, last, job.BodyCell(s.Message.Body))
 		}
 	}
+}
+
+// lastOutcome explains why a schedule has sent no job at its last time. Otherwise it is empty.
+func lastOutcome(code, duplicateOf string, ifExists client.IfExists) string {
+	switch {
+	case code != "":
+		return " not sent: " + code
+	case duplicateOf == "":
+		return ""
+	case ifExists == client.IfExistsSignal:
+		return " as a signal to " + duplicateOf
+	}
+	return " skipped: duplicate of " + duplicateOf
 }
 
 func newScheduleUpdateCommand() *cobra.Command {
