@@ -86,5 +86,6 @@ func (c *Client) CustomerSchedules(
 		}
 		query.Set(f.parameter, f.value)
 	}
-	return cursorItems[CustomerSchedule](ctx, c, queuePath(queue)+"/schedules", query, "schedules")
+	schedulesOf := func(p *cursorPage) []CustomerSchedule { return p.Schedules }
+	return cursorPages(ctx, c, queuePath(queue)+"/schedules", query, "schedules", schedulesOf)
 }

@@ -43,8 +43,8 @@ func (c *Client) Erase(ctx context.Context, group string, prefix ...Prefix) (sum
 	sum.Kept = []NotErased{}
 	for {
 		var page struct {
-			cursor
 			Erased
+			Next string `json:"next"`
 		}
 		err := c.do(ctx, call{
 			method: http.MethodPost, path: "/erasures", in: in, out: &page, expect: `"jobs"`, repeatable: true,

@@ -21,8 +21,10 @@ func (c *Client) Find(ctx context.Context, m Ref) iter.Seq2[Peeked, error] {
 	if m.group != "" {
 		query.Set("group", m.group)
 	}
-	return cursorItems[Peeked](ctx, c, "/jobs", query, "jobs")
+	return cursorPages(ctx, c, "/jobs", query, "jobs", jobsOf)
 }
+
+func jobsOf(p *cursorPage) []Peeked { return p.Jobs }
 
 // Prefix limits a search or an erasure to the queues whose names begin with it. An empty Prefix is
 // an error.
@@ -39,7 +41,7 @@ func (c *Client) Jobs(ctx context.Context, f Filter, prefix ...Prefix) iter.Seq2
 	if err != nil {
 		return onlyError[Peeked](err)
 	}
-	return cursorItems[Peeked](ctx, c, "/jobs", query, "jobs")
+	return cursorPages(ctx, c, "/jobs", query, "jobs", jobsOf)
 }
 
 // Counts is the result of Count.
@@ -60,18 +62,14 @@ func (c *Client) Count(ctx context.Context, f Filter, prefix ...Prefix) (Counts,
 	}
 	query.Set("count", "true")
 	sum := Counts{Queues: map[string]map[State]int64{}}
-	for page, err := range cursorPages[countPage](ctx, c, "/jobs", query, "counts") {
+	countsOf := func(p *cursorPage) []Counts { return []Counts{p.Counts} }
+	for page, err := range cursorPages(ctx, c, "/jobs", query, "counts", countsOf) {
 		if err != nil {
 			return Counts{}, err
 		}
-		sum.add(page.Counts)
+		sum.add(page)
 	}
 	return sum, nil
-}
-
-type countPage struct {
-	cursor
-	Counts
 }
 
 func (c *Counts) add(page Counts) {

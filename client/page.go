@@ -49,54 +49,40 @@ func hasNext(header http.Header) bool {
 	return slices.ContainsFunc(header.Values("Link"), func(link string) bool { return strings.Contains(link, `rel="next"`) })
 }
 
-// cursor is the part of a response that says where its list continues.
-type cursor struct {
+// cursorPage is a response that says where its list continues. It has one kind of items.
+type cursorPage struct {
+	Jobs      []Peeked           `json:"jobs"`
+	Schedules []CustomerSchedule `json:"schedules"`
+	Counts
 	Next string `json:"next"`
 }
 
-func (c cursor) after() string { return c.Next }
-
-// cursorPages returns the pages of a list with a cursor. Each page has the field, but can be empty
-// although more items follow. It ends after an error.
-func cursorPages[P interface{ after() string }](
-	ctx context.Context, c *Client, path string, query url.Values, field string,
-) iter.Seq2[P, error] {
-	return func(yield func(P, error) bool) {
+// cursorPages is pages for a list with a cursor. Each page has the field, but can be empty although
+// more items follow.
+func cursorPages[T any](
+	ctx context.Context, c *Client, path string, query url.Values, field string, items func(*cursorPage) []T,
+) iter.Seq2[T, error] {
+	return func(yield func(T, error) bool) {
 		q := maps.Clone(query)
 		for {
-			var page P
+			var page cursorPage
 			err := c.do(ctx, call{
 				method: http.MethodGet, path: path + "?" + q.Encode(), out: &page,
 				expect: strconv.Quote(field), repeatable: true,
 			})
-			if !yield(page, err) || err != nil || page.after() == "" {
-				return
-			}
-			q.Set("after", page.after())
-		}
-	}
-}
-
-// itemPage is a page of jobs or of customer schedules.
-type itemPage[T any] struct {
-	cursor
-	Jobs      []T `json:"jobs"`
-	Schedules []T `json:"schedules"`
-}
-
-// cursorItems returns the items of cursorPages.
-func cursorItems[T any](ctx context.Context, c *Client, path string, query url.Values, field string) iter.Seq2[T, error] {
-	return func(yield func(T, error) bool) {
-		for page, err := range cursorPages[itemPage[T]](ctx, c, path, query, field) {
 			if err != nil {
-				onlyError[T](err)(yield)
+				yield(*new(T), err)
 				return
 			}
-			for _, item := range append(page.Jobs, page.Schedules...) {
+			for _, item := range items(&page) {
 				if !yield(item, nil) {
 					return
 				}
 			}
+			if page.Next == "" {
+				return
+			}
+			q.Set("after", page.Next)
 		}
 	}
 }

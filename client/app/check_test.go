@@ -35,6 +35,8 @@ func testCheck(s scene) {
 				return nil, nil
 			case "send":
 				_, err = mail.Send(ctx, "hello")
+			case "schedule":
+				err = mail.ScheduleFor(ctx, "ada", "@daily", "hello")
 			case "own context":
 				_, err = mail.Send(context.Background(), "hello")
 			case "own client":
@@ -60,7 +62,7 @@ func testCheck(s scene) {
 	equal(s, s.drain(a, "order"), nil)
 	equal(s, must(a.Check(s.ctx)), 4)
 	for change, want := range map[string]string{
-		"order of names": "<nil>", "send": "<nil>", "no wait": "finishes it",
+		"order of names": "<nil>", "send": "<nil>", "schedule": "<nil>", "no wait": "finishes it",
 		"names": `the new code waits for signal ["yes"]`, "call": `the new code waits for call ["letter"]`,
 		"step": `step "pay" is not saved`, "options": `gives "charge" OnRollback to check.mail`,
 		"own context": "writes nothing", "own client": "writes nothing", "purge": "writes nothing",

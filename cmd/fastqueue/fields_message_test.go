@@ -164,7 +164,7 @@ func (f fieldTest) storedMessage() {
 	f.wantFilled(m, "set", "omitted", "continues", "overflow_own_queue") // only probes omit a content, and a schedule continues no job
 	var content fsmpb.Content
 	f.check(proto.Unmarshal(m.GetContent(), &content))
-	f.wantFilled(&content, "compensates") // only a rollback sets it
+	f.wantFilled(&content, "compensates", "planned") // only a rollback and a schedule that fires set these
 }
 
 func (f fieldTest) send() {
