@@ -30,6 +30,9 @@ func auditAction(c *fsmpb.Command) *fsmpb.AuditRecord {
 	case *fsmpb.Command_ReceiveMessage:
 		return byID("delete_messages", op.ReceiveMessage.Queue, op.ReceiveMessage.Delete...)
 	case *fsmpb.Command_DeleteMessage:
+		if op.DeleteMessage.Erase && !op.DeleteMessage.Cancel.GetForce() {
+			return byID("erase_jobs", op.DeleteMessage.Queue, op.DeleteMessage.Receipts...)
+		}
 		if op.DeleteMessage.Cancel.GetForce() {
 			return onQueue("delete_messages", op.DeleteMessage.Queue)
 		}

@@ -36,6 +36,7 @@ func withKeptJobs(b *testing.B, queues int) *driver {
 }
 
 // BenchmarkSearch measures the queries of the console: a page of a list, a search that finds nothing, and a job by its ID.
+// It also measures whole scans of all queues.
 func BenchmarkSearch(b *testing.B) {
 	for _, queues := range []int{1, 20} {
 		b.Run(fmt.Sprint("queues=", queues), func(b *testing.B) {
@@ -54,6 +55,18 @@ func BenchmarkSearch(b *testing.B) {
 			done := fsmpb.MessageState_DONE.Enum()
 			b.Run("list", pages(&fsmpb.MessageFilter{State: done}, 50))
 			b.Run("text", pages(&fsmpb.MessageFilter{State: done, Text: "missing"}, 0))
+			scan := func(filter *fsmpb.MessageFilter) func(*testing.B) {
+				return func(b *testing.B) {
+					for b.Loop() {
+						c := &fsmpb.SearchJobs{Filter: filter, WithFinished: true, Limit: 50}
+						for more := true; more; more = c.After != 0 {
+							c.After = d.query(&fsmpb.Query{Op: &fsmpb.Query_SearchJobs{SearchJobs: c}}).GetSearch().Next
+						}
+					}
+				}
+			}
+			b.Run("all-for-text", scan(&fsmpb.MessageFilter{Text: "missing"}))
+			b.Run("all-for-group", scan(&fsmpb.MessageFilter{Group: "c17"}))
 			b.Run("id", func(b *testing.B) {
 				random := rand.New(rand.NewPCG(3, 4))
 				for b.Loop() {

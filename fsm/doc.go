@@ -94,8 +94,8 @@
 //   - Messages: message_send.go, probe.go, message_receive.go, message.go (extend, delete), message_return.go,
 //     follow_up.go, position.go (keys in the store), time.go (expiry), skip.go (test nodes)
 //     and find.go (a job by its ID or key in all queues).
-//   - Searches: search.go merges the queues, and search_source.go reads one. read_turn.go lets large
-//     queries take turns.
+//   - Searches: search.go merges the queues, and search_source.go reads one. erasure.go removes a
+//     group's jobs, and read_turn.go lets large queries take turns.
 //   - Queues: setting.go, queue_need.go (what sends to a queue), task.go (bulk operations),
 //     schedule.go, schedule_run.go, customer_schedule*.go (a schedule for each customer)
 //     and topic_listener.go (subscribers that do not block).

@@ -107,6 +107,7 @@ const (
 	CodeJobStopped         = "job_stopped"
 	CodeCompensationsHeld  = "compensations_held"
 	CodeIsCompensation     = "compensations_held.sent"
+	CodeServesSaga         = "compensations_held.child"     // see erasure.go
 	CodeJobCommitted       = "compensations_held.committed" // see step_doubt.go
 	CodeStillCommits       = "job_not_dead.commit"
 	CodeSignalsFull        = "queue_full.signals"

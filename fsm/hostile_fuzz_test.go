@@ -248,6 +248,7 @@ func hostileRollbacks(r *fsmpb.Receipt) (entries [][]byte) {
 		{commit, kill, redo, forceStop("q0", r.Number), forceStop("q0", 0)},
 		{commit, saveStep("q0", r, &fsmpb.Step{Kind: compensationEntry, Name: "a", Job: []byte{0xff}, NoEffect: true})},
 		{held, cancelWith("q0", r.Number, &fsmpb.Cancel{Force: true, KeepSignals: true})},
+		{held, eraseJob("q0", r.Number, false), stopByID("q0", r.Number), eraseJob("q0", r.Number, true), eraseJob("q0", 0, true)},
 	} {
 		e := &fsmpb.Entry{NowMs: 100}
 		setUp := []*fsmpb.Command{
@@ -453,6 +454,8 @@ func FuzzQuery(f *testing.F) {
 		{Principal: admin, Op: &fsmpb.Query_GetSet{GetSet: &fsmpb.GetSet{}}},
 		{Principal: admin, Op: &fsmpb.Query_PeekMessages{PeekMessages: &fsmpb.PeekMessages{Queue: "q0", Limit: 1,
 			Filter: &fsmpb.MessageFilter{State: done.Enum()}, After: &fsmpb.PeekPosition{State: finishedLine, AtMs: -1, UntilMs: -1}}}},
+		{Principal: admin, Op: &fsmpb.Query_SearchJobs{SearchJobs: &fsmpb.SearchJobs{After: 1<<64 - 1, Erasure: true, Count: true}}},
+		{Principal: admin, Op: &fsmpb.Query_SearchJobs{SearchJobs: &fsmpb.SearchJobs{Limit: 1, Filter: &fsmpb.MessageFilter{State: moved.Enum()}}}},
 		{Principal: admin, Op: &fsmpb.Query_ListJoinKeys{ListJoinKeys: &fsmpb.ListJoinKeys{}}},
 		{Principal: &fsmpb.Principal{ApiKey: []byte{0}}, Op: &fsmpb.Query_CheckPrincipal{CheckPrincipal: &fsmpb.CheckPrincipal{Right: &fsmpb.Right{Verb: 99, Pattern: "*"}, Admins: true}}},
 	} {

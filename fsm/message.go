@@ -23,7 +23,11 @@ func (s *state) applyDeleteMessage(by *caller, c *fsmpb.DeleteMessage) *fsmpb.Re
 	}
 	result := &fsmpb.DeleteResult{Errors: make([]*fsmpb.Error, len(c.Receipts))}
 	for i, r := range c.Receipts {
-		result.Errors[i] = s.deleteMessage(q, r, resultOf(c, i), c)
+		if c.Erase && isID(r) {
+			result.Errors[i] = s.erase(q, r)
+		} else {
+			result.Errors[i] = s.deleteMessage(q, r, resultOf(c, i), c)
+		}
 		s.addWarnings(result, i)
 	}
 	if isPutOff(result.Errors) {

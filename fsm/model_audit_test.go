@@ -226,7 +226,7 @@ func (m *model) auditAction(c *fsmpb.Command) (action, target string) {
 			}
 		}
 	default:
-		action = "delete_messages"
+		action = map[bool]string{true: "erase_jobs", false: "delete_messages"}[c.GetDeleteMessage().GetErase()]
 	}
 	return action, "queue " + queue
 }

@@ -270,7 +270,7 @@ func (s *speaker) disturb(t *rapid.T, q *modelQueue, x *modelMessage) *fsmpb.Com
 	case "update":
 		return updateQueue(s.update(t, queue))
 	case "cancel":
-		return cancelWith(queue, x.number, s.cancelOptions(t))
+		return s.cancelOrErase(t, queue, x.number)
 	case "purge":
 		return purgeQueue(queue)
 	}

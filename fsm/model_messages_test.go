@@ -338,6 +338,8 @@ func (m *model) deleteAll(q *modelQueue, c *fsmpb.DeleteMessage) *fsmpb.DeleteRe
 			code = ""
 		}
 		switch {
+		case c.Erase:
+			code = m.erase(q, r)
 		case x == nil:
 		case m.resistsDelete(x, r, c.Cancel):
 			code = m.deleteTooEarly(q, x, r, c)

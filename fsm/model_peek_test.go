@@ -118,6 +118,7 @@ func (m *model) wantPeek(t *rapid.T, f *FSM) {
 	if q.waiting() > 0 && rapid.Bool().Draw(t, "waiting") {
 		filter = &fsmpb.MessageFilter{WaitName: one(t, "for", []string{"x", "y"})}
 	}
+	m.wantSearch(t, f, filter)
 	var got []uint64
 	peek := &fsmpb.PeekMessages{Queue: name, Filter: filter, Limit: uint32(one(t, "limit", []int{1, 3, 1_000}))}
 	for more := true; more; {

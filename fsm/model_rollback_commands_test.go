@@ -206,7 +206,7 @@ func (c *comparison) trouble(t *rapid.T, number uint64) {
 		c.sendToKey(t, queue, x)
 		fallthrough
 	case "cancel":
-		c.say(t, cancelWith(queue, number, s.cancelOptions(t)))
+		c.say(t, c.speaker.cancelOrErase(t, queue, number))
 	}
 }
 

@@ -186,7 +186,10 @@ func (s *scenario) named(names []string) (receipts []*fsmpb.Receipt) {
 
 func (s *scenario) deleteMessages(queue string, names []string, a arguments) string {
 	c := &fsmpb.DeleteMessage{Queue: queue, Receipts: s.named(names), Results: s.results(a), Cancel: cancelOptions(a)}
-	c.Output = s.outputOf(a)
+	c.Output, c.Erase = s.outputOf(a), a.options["erase"] != ""
+	if a.options["erase"] == "note" {
+		c.Receipts[0].Ended = true
+	}
 	c.UnreadSignals, c.AllRead = unreadOf(a), a.options["unread"] == "none"
 	r := s.apply(&fsmpb.Command{Principal: s.caller, Op: &fsmpb.Command_DeleteMessage{DeleteMessage: c}})
 	if r.Error != nil {

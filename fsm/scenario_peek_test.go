@@ -60,6 +60,32 @@ func (s *scenario) find(name string) string {
 	return cmp.Or(out.String(), "nothing\n")
 }
 
+// search prints the jobs of all queues that match the options, in pages of max=N. With
+// erasure=true, it also prints notes and remnants.
+func (s *scenario) search(a arguments) string {
+	c := &fsmpb.SearchJobs{
+		Filter: s.filter(a), WithFinished: true, Prefix: a.options["prefix"], Limit: uint32(s.number(a, "max", 1_000)),
+		Erasure: a.options["erasure"] == "true",
+	}
+	var out strings.Builder
+	for {
+		r := s.fsm.Query(&fsmpb.Query{Principal: s.caller, Op: &fsmpb.Query_SearchJobs{SearchJobs: c}})
+		if r.Error != nil {
+			return errorLine(r.Error)
+		}
+		for _, m := range r.GetSearch().Jobs {
+			fmt.Fprintln(&out, s.nameOf(m.Number), strings.ToLower(m.State.String()), "in", m.Queue)
+		}
+		for _, left := range r.GetSearch().Remnants {
+			fmt.Fprintf(&out, "remnant in %s: %s\n", left.Queue, strings.TrimSpace(left.Kind+" "+left.Name))
+		}
+		if c.After = r.GetSearch().Next; c.After == 0 {
+			return cmp.Or(out.String(), "nothing\n")
+		}
+		out.WriteString("next page\n")
+	}
+}
+
 // groups prints the groups of a queue in pages of max=N.
 func (s *scenario) groups(queue string, a arguments) string {
 	c := &fsmpb.ListGroups{Queue: queue, Limit: uint32(s.number(a, "max", 1_000))}

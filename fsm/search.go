@@ -3,7 +3,6 @@ package fsm
 import (
 	"container/heap"
 	"fmt"
-	"slices"
 	"strings"
 
 	"google.golang.org/protobuf/proto"
@@ -50,9 +49,15 @@ func (v *View) searchQueues(by *caller, c *fsmpb.SearchJobs, work int) *fsmpb.Qu
 	}
 	for _, filter.queue = range queues {
 		s.addSource(filter)
+		if c.Erasure && filter.queue.Finished.GetNotes() > 0 {
+			s.addNotes(filter)
+		}
 	}
 	s.merge()
 	s.addCounts()
+	if c.Erasure && s.result.Next == 0 {
+		s.result.Remnants = v.remnants(by, c.Prefix, c.Filter.GetGroup())
+	}
 	return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_Search{Search: s.result}}
 }
 
@@ -68,7 +73,8 @@ func (v *View) queuesToSearch(by *caller, c *fsmpb.SearchJobs) (queues []*fsmpb.
 			queues = append(queues, q)
 		}
 	})
-	return queues, by.lacksAll(fsmpb.Verb_RECEIVE, c.Prefix)
+	needed := RightWithin(by.can, fsmpb.Verb_RECEIVE, c.Prefix)
+	return queues, by.lacks(needed.Verb, needed.Pattern)
 }
 
 // scanQueues visits the queues with a prefix on which the caller has a right.
@@ -88,17 +94,16 @@ func (v *View) scanQueues(prefix string, by *caller, verb fsmpb.Verb, visit func
 	})
 }
 
-// lacksAll returns an error if the caller has a right on no name with a prefix. An empty result
-// would say that there are no such jobs. It looks only at the rights, so it reveals no queue.
-func (c *caller) lacksAll(verb fsmpb.Verb, prefix string) *fsmpb.Error {
-	overlaps := func(r *fsmpb.Right) bool {
-		isInside := r.Pattern == RegisteredQueues || strings.HasPrefix(r.Pattern, prefix)
-		return Includes(r, verb, prefix) || includes(r.Verb, verb) && isInside
+// RightWithin returns the right that a request for all queues with a prefix needs: one that the
+// list has for some of these names, or else one that it lacks. An empty result would tell such a
+// caller that there are no jobs. Only the list decides, so a refusal reveals no queue.
+func RightWithin(can []*fsmpb.Right, verb fsmpb.Verb, prefix string) *fsmpb.Right {
+	for _, r := range can {
+		if includes(r.Verb, verb) && (r.Pattern == RegisteredQueues || strings.HasPrefix(r.Pattern, prefix)) {
+			return &fsmpb.Right{Verb: verb, Pattern: r.Pattern}
+		}
 	}
-	if slices.ContainsFunc(c.can, overlaps) {
-		return nil
-	}
-	return forbidden(verb, prefix+AnyQueue)
+	return &fsmpb.Right{Verb: verb, Pattern: prefix + AnyQueue}
 }
 
 // merge examines the candidates of all sources in the order of their numbers. The first look at
@@ -135,7 +140,7 @@ func (s *jobSearch) merge() {
 // examine adds or counts a job if it matches.
 func (s *jobSearch) examine(from *jobSource, number uint64) {
 	from.read = 0
-	m, content, failures := from.match(number)
+	m, content, failures := from.check(number)
 	s.workLeft -= jobWork + from.read/bytesPerWork
 	if content == nil {
 		return

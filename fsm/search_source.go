@@ -12,15 +12,16 @@ const firstRefill, longestRefill = 16, 1024
 
 // jobSource finds the candidates of one queue in ascending order: the jobs that may match.
 type jobSource struct {
-	page // for the filter
-	scan func(after uint64, visit func(number uint64, record []byte) bool)
+	page  // for the filter
+	scan  func(after uint64, visit func(number uint64, record []byte) bool)
+	check func(number uint64) (message, *fsmpb.Message, []*fsmpb.Failure) // see page.match
 
 	ahead   []uint64 // candidates that the search has not examined
 	scanned uint64   // the last number that the scans have seen
 	ended   bool
 	length  int // of the next scan
 
-	counts [moved]uint32 // by state
+	counts [moved + 1]uint32 // by state
 }
 
 // addSource adds the queue of a page. A state says nothing about a job's number, so a scan for three
@@ -29,6 +30,7 @@ func (s *jobSearch) addSource(p page) {
 	q, f := p.queue, p.query.Filter
 	from := &jobSource{page: p, scanned: s.query.After, length: firstRefill}
 	from.scan = func(after uint64, visit func(uint64, []byte) bool) { s.v.scanCandidates(q, f, after, visit) }
+	from.check = from.match
 	s.sources = append(s.sources, from)
 	listed, all := jobsIn(q, f), jobsIn(q, nil)+q.Finished.GetCount()
 	if p.withFinished || listed > s.listable || listed*jobWork > all {

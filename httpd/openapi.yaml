@@ -982,6 +982,34 @@ paths:
         '404': {$ref: '#/components/responses/QueueNotFound'}
         default: {$ref: '#/components/responses/Error'}
 
+  /v1/erasures:
+    post:
+      operationId: erase
+      tags: [Messages]
+      summary: Erase the jobs and customer schedules of a group
+      description: |
+        Deletes the group's customer schedules, and then its open and finished jobs, in all queues on which you have the `manage` permission.
+        Repeat the request with `after` until the response has no `next`, and add up the responses. **The erasure is complete only if no
+        response has anything in `kept`.** It is safe to repeat, but the counts of a lost response are lost.
+        It cannot report queues that you may not look at. The audit trail gets the IDs of jobs, and not the group.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/Erasure'}
+            example: {group: c17, prefix: shop.}
+      responses:
+        '200':
+          description: What this request has deleted and kept.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Erased'}
+              example: {jobs: 3, schedules: 1, kept: []}
+        '400': {$ref: '#/components/responses/InvalidRequest'}
+        '401': {$ref: '#/components/responses/Unauthenticated'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        default: {$ref: '#/components/responses/Error'}
+
   /v1/stream:
     get:
       operationId: openStream
@@ -3498,7 +3526,7 @@ components:
          keep_finished, max_finished, fresh_attempts, topic, topics, delete_when_idle, tags,
          sqs_attributes, on_dead, limiter, limited_by, interruptible, max_schedules, labels,
          ready, leased, delayed, dead, finished, waiting, oldest_message_age, created, modified,
-         bytes, finished_bytes, stalled, held_back, demand, schedules]
+         bytes, finished_bytes, stalled, held_back, demand]
       properties:
         name: {type: string}
         message_count: {type: integer, description: The number of messages in all states.}
@@ -4618,6 +4646,34 @@ components:
           description: |
             The search is not complete, even if `jobs` is empty. Send this as `after`. A request returns about 1 MiB, and scans
             about 250,000 small jobs. For a key or an ID, it examines up to 10,000 queues.
+    Erasure:
+      type: object
+      additionalProperties: false
+      required: [group]
+      properties:
+        group: {type: string, minLength: 1, description: The `MessageGroupId` of the jobs and schedules.}
+        prefix: {type: string, minLength: 1, description: Erases only in the queues whose names begin with this text.}
+        after: {type: string, description: The `next` of the previous response.}
+    Erased:
+      type: object
+      required: [jobs, schedules, kept]
+      properties:
+        jobs: {type: integer, description: The number of deleted jobs.}
+        schedules: {type: integer, description: The number of deleted customer schedules.}
+        kept:
+          type: array
+          description: |
+            What the erasure must not delete: unfinished compensations, jobs that hold compensations or are in their commit, and their
+            children. It also lists ordinary schedules, sets and waiting `on_dead` notices with the group, and what you lack the permission for.
+          items: {$ref: '#/components/schemas/NotErased'}
+        next: {type: string, description: The erasure is not finished. Send this as `after`.}
+    NotErased:
+      type: object
+      required: [queue, reason]
+      properties:
+        queue: {type: string, description: The queue that has it.}
+        id: {type: string, description: 'The ID of the job, or the name of the schedule or set. It is missing if the reason is about the queue.'}
+        reason: {type: string, description: 'Why it was kept, and what you can do.'}
     CountedJobs:
       type: object
       required: [counts]

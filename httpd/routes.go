@@ -90,6 +90,7 @@ func routes() []route {
 		{http.MethodGet, "/v1/queues/:name/workers", user, read, http.StatusOK, (*Server).listWorkers},
 		{http.MethodGet, "/v1/workers", user, read, http.StatusOK, (*Server).listProcesses},
 		{http.MethodGet, "/v1/jobs", user, read, http.StatusOK, (*Server).findJobs},
+		{http.MethodPost, "/v1/erasures", user, write, http.StatusOK, (*Server).erase},
 		{http.MethodGet, "/v1/history", user, read, http.StatusOK, (*Server).showHistory},
 		{http.MethodPost, deploymentsPath, user, write, http.StatusOK, (*Server).deploy},
 

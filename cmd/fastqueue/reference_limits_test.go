@@ -40,6 +40,7 @@ var limitRows = map[string]string{
 	"Errors, results":           "MaxMessageBytes",
 	"Keeping":                   "MaxKeep",
 	"Messages that one peek":    "MaxPeekExamined maxPeekBytes",
+	"Jobs that a count":         "MaxCounted",
 	"Steps, waits":              "MaxSteps MaxStepsBytes",
 	"The same for a dead":       "MaxDeadLetterSteps deadLetterStepsBytes",
 	"Names in one wait":         "MaxWaitNames MaxStopReasonBytes",

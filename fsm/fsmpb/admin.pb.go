@@ -4841,6 +4841,7 @@ type SearchJobs struct {
 	After         uint64                 `protobuf:"varint,5,opt,name=after,proto3" json:"after,omitempty"`                                   // SearchResult.next of the previous page
 	Limit         uint32                 `protobuf:"varint,6,opt,name=limit,proto3" json:"limit,omitempty"`                                   // jobs to read or count
 	Count         bool                   `protobuf:"varint,7,opt,name=count,proto3" json:"count,omitempty"`                                   // asks for counts instead of jobs
+	Erasure       bool                   `protobuf:"varint,8,opt,name=erasure,proto3" json:"erasure,omitempty"`                               // also asks for the notes of the filter's group, and for remnants
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4924,11 +4925,19 @@ func (x *SearchJobs) GetCount() bool {
 	return false
 }
 
+func (x *SearchJobs) GetErasure() bool {
+	if x != nil {
+		return x.Erasure
+	}
+	return false
+}
+
 type SearchResult struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Jobs          []*PeekedMessage       `protobuf:"bytes,1,rep,name=jobs,proto3" json:"jobs,omitempty"`     // each has its queue
-	Counts        []*JobCount            `protobuf:"bytes,2,rep,name=counts,proto3" json:"counts,omitempty"` // by queue name and state
-	Next          uint64                 `protobuf:"varint,3,opt,name=next,proto3" json:"next,omitempty"`    // 0: the search is complete
+	Jobs          []*PeekedMessage       `protobuf:"bytes,1,rep,name=jobs,proto3" json:"jobs,omitempty"`         // each has its queue
+	Counts        []*JobCount            `protobuf:"bytes,2,rep,name=counts,proto3" json:"counts,omitempty"`     // by queue name and state
+	Next          uint64                 `protobuf:"varint,3,opt,name=next,proto3" json:"next,omitempty"`        // 0: the search is complete
+	Remnants      []*Remnant             `protobuf:"bytes,4,rep,name=remnants,proto3" json:"remnants,omitempty"` // only on the last page
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4984,6 +4993,74 @@ func (x *SearchResult) GetNext() uint64 {
 	return 0
 }
 
+func (x *SearchResult) GetRemnants() []*Remnant {
+	if x != nil {
+		return x.Remnants
+	}
+	return nil
+}
+
+// Remnant is something that has, or may have, a message of a group, and that an erasure leaves. See fsm/erasure.go.
+type Remnant struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Kind          string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
+	Queue         string                 `protobuf:"bytes,2,opt,name=queue,proto3" json:"queue,omitempty"`
+	Name          string                 `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"` // of a schedule or a set
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Remnant) Reset() {
+	*x = Remnant{}
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[72]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Remnant) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Remnant) ProtoMessage() {}
+
+func (x *Remnant) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[72]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Remnant.ProtoReflect.Descriptor instead.
+func (*Remnant) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{72}
+}
+
+func (x *Remnant) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *Remnant) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *Remnant) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
 type JobCount struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Queue         string                 `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
@@ -4995,7 +5072,7 @@ type JobCount struct {
 
 func (x *JobCount) Reset() {
 	*x = JobCount{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[72]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5007,7 +5084,7 @@ func (x *JobCount) String() string {
 func (*JobCount) ProtoMessage() {}
 
 func (x *JobCount) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[72]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5020,7 +5097,7 @@ func (x *JobCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobCount.ProtoReflect.Descriptor instead.
 func (*JobCount) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{72}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *JobCount) GetQueue() string {
@@ -5069,7 +5146,7 @@ type MessageFilter struct {
 
 func (x *MessageFilter) Reset() {
 	*x = MessageFilter{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[73]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5081,7 +5158,7 @@ func (x *MessageFilter) String() string {
 func (*MessageFilter) ProtoMessage() {}
 
 func (x *MessageFilter) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[73]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5094,7 +5171,7 @@ func (x *MessageFilter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MessageFilter.ProtoReflect.Descriptor instead.
 func (*MessageFilter) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{73}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *MessageFilter) GetState() MessageState {
@@ -5217,7 +5294,7 @@ type PeekPosition struct {
 
 func (x *PeekPosition) Reset() {
 	*x = PeekPosition{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[74]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5229,7 +5306,7 @@ func (x *PeekPosition) String() string {
 func (*PeekPosition) ProtoMessage() {}
 
 func (x *PeekPosition) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[74]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5242,7 +5319,7 @@ func (x *PeekPosition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeekPosition.ProtoReflect.Descriptor instead.
 func (*PeekPosition) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{74}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *PeekPosition) GetState() MessageState {
@@ -5322,7 +5399,7 @@ type QueryResult struct {
 
 func (x *QueryResult) Reset() {
 	*x = QueryResult{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[75]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5334,7 +5411,7 @@ func (x *QueryResult) String() string {
 func (*QueryResult) ProtoMessage() {}
 
 func (x *QueryResult) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[75]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5347,7 +5424,7 @@ func (x *QueryResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueryResult.ProtoReflect.Descriptor instead.
 func (*QueryResult) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{75}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *QueryResult) GetError() *Error {
@@ -5723,7 +5800,7 @@ type UserList struct {
 
 func (x *UserList) Reset() {
 	*x = UserList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[76]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5735,7 +5812,7 @@ func (x *UserList) String() string {
 func (*UserList) ProtoMessage() {}
 
 func (x *UserList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[76]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5748,7 +5825,7 @@ func (x *UserList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserList.ProtoReflect.Descriptor instead.
 func (*UserList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{76}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *UserList) GetUsers() []*User {
@@ -5775,7 +5852,7 @@ type APIKeyList struct {
 
 func (x *APIKeyList) Reset() {
 	*x = APIKeyList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[77]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5787,7 +5864,7 @@ func (x *APIKeyList) String() string {
 func (*APIKeyList) ProtoMessage() {}
 
 func (x *APIKeyList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[77]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5800,7 +5877,7 @@ func (x *APIKeyList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use APIKeyList.ProtoReflect.Descriptor instead.
 func (*APIKeyList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{77}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *APIKeyList) GetApiKeys() []*APIKey {
@@ -5826,7 +5903,7 @@ type JoinKeyList struct {
 
 func (x *JoinKeyList) Reset() {
 	*x = JoinKeyList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[78]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5838,7 +5915,7 @@ func (x *JoinKeyList) String() string {
 func (*JoinKeyList) ProtoMessage() {}
 
 func (x *JoinKeyList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[78]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5851,7 +5928,7 @@ func (x *JoinKeyList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinKeyList.ProtoReflect.Descriptor instead.
 func (*JoinKeyList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{78}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *JoinKeyList) GetJoinKeys() []*JoinKey {
@@ -5871,7 +5948,7 @@ type TaskList struct {
 
 func (x *TaskList) Reset() {
 	*x = TaskList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[79]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5883,7 +5960,7 @@ func (x *TaskList) String() string {
 func (*TaskList) ProtoMessage() {}
 
 func (x *TaskList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[79]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5896,7 +5973,7 @@ func (x *TaskList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskList.ProtoReflect.Descriptor instead.
 func (*TaskList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{79}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *TaskList) GetTasks() []*Task {
@@ -5923,7 +6000,7 @@ type GroupList struct {
 
 func (x *GroupList) Reset() {
 	*x = GroupList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[80]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5935,7 +6012,7 @@ func (x *GroupList) String() string {
 func (*GroupList) ProtoMessage() {}
 
 func (x *GroupList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[80]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5948,7 +6025,7 @@ func (x *GroupList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupList.ProtoReflect.Descriptor instead.
 func (*GroupList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{80}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *GroupList) GetGroups() []*GroupInfo {
@@ -5980,7 +6057,7 @@ type GroupInfo struct {
 
 func (x *GroupInfo) Reset() {
 	*x = GroupInfo{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[81]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5992,7 +6069,7 @@ func (x *GroupInfo) String() string {
 func (*GroupInfo) ProtoMessage() {}
 
 func (x *GroupInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[81]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6005,7 +6082,7 @@ func (x *GroupInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupInfo.ProtoReflect.Descriptor instead.
 func (*GroupInfo) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{81}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *GroupInfo) GetName() string {
@@ -6061,7 +6138,7 @@ type ScheduleList struct {
 
 func (x *ScheduleList) Reset() {
 	*x = ScheduleList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[82]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6073,7 +6150,7 @@ func (x *ScheduleList) String() string {
 func (*ScheduleList) ProtoMessage() {}
 
 func (x *ScheduleList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[82]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6086,7 +6163,7 @@ func (x *ScheduleList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleList.ProtoReflect.Descriptor instead.
 func (*ScheduleList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{82}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *ScheduleList) GetSchedules() []*Schedule {
@@ -6134,7 +6211,7 @@ type Schedule struct {
 
 func (x *Schedule) Reset() {
 	*x = Schedule{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[83]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6146,7 +6223,7 @@ func (x *Schedule) String() string {
 func (*Schedule) ProtoMessage() {}
 
 func (x *Schedule) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[83]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6159,7 +6236,7 @@ func (x *Schedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Schedule.ProtoReflect.Descriptor instead.
 func (*Schedule) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{83}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *Schedule) GetName() string {
@@ -6270,7 +6347,7 @@ type AuditList struct {
 
 func (x *AuditList) Reset() {
 	*x = AuditList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[84]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6282,7 +6359,7 @@ func (x *AuditList) String() string {
 func (*AuditList) ProtoMessage() {}
 
 func (x *AuditList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[84]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6295,7 +6372,7 @@ func (x *AuditList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditList.ProtoReflect.Descriptor instead.
 func (*AuditList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{84}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *AuditList) GetRecords() []*AuditRecord {
@@ -6326,7 +6403,7 @@ type PeekResult struct {
 
 func (x *PeekResult) Reset() {
 	*x = PeekResult{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[85]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6338,7 +6415,7 @@ func (x *PeekResult) String() string {
 func (*PeekResult) ProtoMessage() {}
 
 func (x *PeekResult) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[85]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6351,7 +6428,7 @@ func (x *PeekResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeekResult.ProtoReflect.Descriptor instead.
 func (*PeekResult) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{85}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *PeekResult) GetMessages() []*PeekedMessage {
@@ -6408,7 +6485,7 @@ type WaitReason struct {
 
 func (x *WaitReason) Reset() {
 	*x = WaitReason{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[86]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6420,7 +6497,7 @@ func (x *WaitReason) String() string {
 func (*WaitReason) ProtoMessage() {}
 
 func (x *WaitReason) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[86]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6433,7 +6510,7 @@ func (x *WaitReason) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WaitReason.ProtoReflect.Descriptor instead.
 func (*WaitReason) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{86}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *WaitReason) GetBlocker() string {
@@ -6541,7 +6618,7 @@ type PeekedMessage struct {
 
 func (x *PeekedMessage) Reset() {
 	*x = PeekedMessage{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[87]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6553,7 +6630,7 @@ func (x *PeekedMessage) String() string {
 func (*PeekedMessage) ProtoMessage() {}
 
 func (x *PeekedMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[87]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6566,7 +6643,7 @@ func (x *PeekedMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeekedMessage.ProtoReflect.Descriptor instead.
 func (*PeekedMessage) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{87}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *PeekedMessage) GetNumber() uint64 {
@@ -6754,7 +6831,7 @@ type QueueList struct {
 
 func (x *QueueList) Reset() {
 	*x = QueueList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[88]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6766,7 +6843,7 @@ func (x *QueueList) String() string {
 func (*QueueList) ProtoMessage() {}
 
 func (x *QueueList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[88]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6779,7 +6856,7 @@ func (x *QueueList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueList.ProtoReflect.Descriptor instead.
 func (*QueueList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{88}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *QueueList) GetQueues() []*QueueInfo {
@@ -6808,7 +6885,7 @@ type Keys struct {
 
 func (x *Keys) Reset() {
 	*x = Keys{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[89]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6820,7 +6897,7 @@ func (x *Keys) String() string {
 func (*Keys) ProtoMessage() {}
 
 func (x *Keys) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[89]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6833,7 +6910,7 @@ func (x *Keys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Keys.ProtoReflect.Descriptor instead.
 func (*Keys) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{89}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *Keys) GetSigningKeys() []*SigningKey {
@@ -6903,7 +6980,7 @@ type QueueInfo struct {
 
 func (x *QueueInfo) Reset() {
 	*x = QueueInfo{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[90]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6915,7 +6992,7 @@ func (x *QueueInfo) String() string {
 func (*QueueInfo) ProtoMessage() {}
 
 func (x *QueueInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[90]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6928,7 +7005,7 @@ func (x *QueueInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueInfo.ProtoReflect.Descriptor instead.
 func (*QueueInfo) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{90}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *QueueInfo) GetName() string {
@@ -7209,7 +7286,7 @@ type LimiterInfo struct {
 
 func (x *LimiterInfo) Reset() {
 	*x = LimiterInfo{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[91]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7221,7 +7298,7 @@ func (x *LimiterInfo) String() string {
 func (*LimiterInfo) ProtoMessage() {}
 
 func (x *LimiterInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[91]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7234,7 +7311,7 @@ func (x *LimiterInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LimiterInfo.ProtoReflect.Descriptor instead.
 func (*LimiterInfo) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{91}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *LimiterInfo) GetLeased() uint64 {
@@ -7299,7 +7376,7 @@ type LimiterMember struct {
 
 func (x *LimiterMember) Reset() {
 	*x = LimiterMember{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[92]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7311,7 +7388,7 @@ func (x *LimiterMember) String() string {
 func (*LimiterMember) ProtoMessage() {}
 
 func (x *LimiterMember) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[92]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7324,7 +7401,7 @@ func (x *LimiterMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LimiterMember.ProtoReflect.Descriptor instead.
 func (*LimiterMember) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{92}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *LimiterMember) GetQueue() string {
@@ -7374,7 +7451,7 @@ type HungJobs struct {
 
 func (x *HungJobs) Reset() {
 	*x = HungJobs{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[93]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7386,7 +7463,7 @@ func (x *HungJobs) String() string {
 func (*HungJobs) ProtoMessage() {}
 
 func (x *HungJobs) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[93]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7399,7 +7476,7 @@ func (x *HungJobs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HungJobs.ProtoReflect.Descriptor instead.
 func (*HungJobs) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{93}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *HungJobs) GetCount() uint64 {
@@ -7435,7 +7512,7 @@ type Blocker struct {
 
 func (x *Blocker) Reset() {
 	*x = Blocker{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[94]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7447,7 +7524,7 @@ func (x *Blocker) String() string {
 func (*Blocker) ProtoMessage() {}
 
 func (x *Blocker) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[94]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7460,7 +7537,7 @@ func (x *Blocker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Blocker.ProtoReflect.Descriptor instead.
 func (*Blocker) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{94}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *Blocker) GetQueue() string {
@@ -7495,7 +7572,7 @@ type Subscriber struct {
 
 func (x *Subscriber) Reset() {
 	*x = Subscriber{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[95]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7507,7 +7584,7 @@ func (x *Subscriber) String() string {
 func (*Subscriber) ProtoMessage() {}
 
 func (x *Subscriber) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[95]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7520,7 +7597,7 @@ func (x *Subscriber) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subscriber.ProtoReflect.Descriptor instead.
 func (*Subscriber) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{95}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *Subscriber) GetQueue() string {
@@ -7559,7 +7636,7 @@ type QueueNeeds struct {
 
 func (x *QueueNeeds) Reset() {
 	*x = QueueNeeds{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[96]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7571,7 +7648,7 @@ func (x *QueueNeeds) String() string {
 func (*QueueNeeds) ProtoMessage() {}
 
 func (x *QueueNeeds) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[96]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7584,7 +7661,7 @@ func (x *QueueNeeds) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueNeeds.ProtoReflect.Descriptor instead.
 func (*QueueNeeds) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{96}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *QueueNeeds) GetQueues() uint32 {
@@ -7660,7 +7737,7 @@ type Task struct {
 
 func (x *Task) Reset() {
 	*x = Task{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[97]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7672,7 +7749,7 @@ func (x *Task) String() string {
 func (*Task) ProtoMessage() {}
 
 func (x *Task) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[97]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7685,7 +7762,7 @@ func (x *Task) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Task.ProtoReflect.Descriptor instead.
 func (*Task) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{97}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *Task) GetId() uint64 {
@@ -7854,7 +7931,7 @@ type Cluster struct {
 
 func (x *Cluster) Reset() {
 	*x = Cluster{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[98]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7866,7 +7943,7 @@ func (x *Cluster) String() string {
 func (*Cluster) ProtoMessage() {}
 
 func (x *Cluster) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[98]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7879,7 +7956,7 @@ func (x *Cluster) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cluster.ProtoReflect.Descriptor instead.
 func (*Cluster) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{98}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *Cluster) GetId() string {
@@ -7916,7 +7993,7 @@ type JoinKey struct {
 
 func (x *JoinKey) Reset() {
 	*x = JoinKey{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[99]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7928,7 +8005,7 @@ func (x *JoinKey) String() string {
 func (*JoinKey) ProtoMessage() {}
 
 func (x *JoinKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[99]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7941,7 +8018,7 @@ func (x *JoinKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinKey.ProtoReflect.Descriptor instead.
 func (*JoinKey) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{99}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *JoinKey) GetId() string {
@@ -7982,7 +8059,7 @@ type SigningKey struct {
 
 func (x *SigningKey) Reset() {
 	*x = SigningKey{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[100]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7994,7 +8071,7 @@ func (x *SigningKey) String() string {
 func (*SigningKey) ProtoMessage() {}
 
 func (x *SigningKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[100]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8007,7 +8084,7 @@ func (x *SigningKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SigningKey.ProtoReflect.Descriptor instead.
 func (*SigningKey) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{100}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *SigningKey) GetId() string {
@@ -8040,7 +8117,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[101]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8052,7 +8129,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[101]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8065,7 +8142,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{101}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *Member) GetId() string {
@@ -8140,7 +8217,7 @@ type User struct {
 
 func (x *User) Reset() {
 	*x = User{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[102]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8152,7 +8229,7 @@ func (x *User) String() string {
 func (*User) ProtoMessage() {}
 
 func (x *User) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[102]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8165,7 +8242,7 @@ func (x *User) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use User.ProtoReflect.Descriptor instead.
 func (*User) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{102}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *User) GetId() uint64 {
@@ -8248,7 +8325,7 @@ type APIKey struct {
 
 func (x *APIKey) Reset() {
 	*x = APIKey{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[103]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8260,7 +8337,7 @@ func (x *APIKey) String() string {
 func (*APIKey) ProtoMessage() {}
 
 func (x *APIKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[103]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8273,7 +8350,7 @@ func (x *APIKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use APIKey.ProtoReflect.Descriptor instead.
 func (*APIKey) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{103}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *APIKey) GetId() uint64 {
@@ -8380,7 +8457,7 @@ type Issuer struct {
 
 func (x *Issuer) Reset() {
 	*x = Issuer{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[104]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8392,7 +8469,7 @@ func (x *Issuer) String() string {
 func (*Issuer) ProtoMessage() {}
 
 func (x *Issuer) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[104]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8405,7 +8482,7 @@ func (x *Issuer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Issuer.ProtoReflect.Descriptor instead.
 func (*Issuer) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{104}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *Issuer) GetId() uint64 {
@@ -8497,7 +8574,7 @@ type IssuerRule struct {
 
 func (x *IssuerRule) Reset() {
 	*x = IssuerRule{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[105]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8509,7 +8586,7 @@ func (x *IssuerRule) String() string {
 func (*IssuerRule) ProtoMessage() {}
 
 func (x *IssuerRule) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[105]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8522,7 +8599,7 @@ func (x *IssuerRule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssuerRule.ProtoReflect.Descriptor instead.
 func (*IssuerRule) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{105}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *IssuerRule) GetId() uint64 {
@@ -8555,7 +8632,7 @@ type DeleteIssuer struct {
 
 func (x *DeleteIssuer) Reset() {
 	*x = DeleteIssuer{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[106]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8567,7 +8644,7 @@ func (x *DeleteIssuer) String() string {
 func (*DeleteIssuer) ProtoMessage() {}
 
 func (x *DeleteIssuer) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[106]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8580,7 +8657,7 @@ func (x *DeleteIssuer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteIssuer.ProtoReflect.Descriptor instead.
 func (*DeleteIssuer) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{106}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *DeleteIssuer) GetName() string {
@@ -8599,7 +8676,7 @@ type ListIssuers struct {
 
 func (x *ListIssuers) Reset() {
 	*x = ListIssuers{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[107]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8611,7 +8688,7 @@ func (x *ListIssuers) String() string {
 func (*ListIssuers) ProtoMessage() {}
 
 func (x *ListIssuers) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[107]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8624,7 +8701,7 @@ func (x *ListIssuers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListIssuers.ProtoReflect.Descriptor instead.
 func (*ListIssuers) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{107}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{108}
 }
 
 type IssuerList struct {
@@ -8636,7 +8713,7 @@ type IssuerList struct {
 
 func (x *IssuerList) Reset() {
 	*x = IssuerList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[108]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8648,7 +8725,7 @@ func (x *IssuerList) String() string {
 func (*IssuerList) ProtoMessage() {}
 
 func (x *IssuerList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[108]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8661,7 +8738,7 @@ func (x *IssuerList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssuerList.ProtoReflect.Descriptor instead.
 func (*IssuerList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{108}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *IssuerList) GetIssuers() []*Issuer {
@@ -8688,7 +8765,7 @@ type TokenFamily struct {
 
 func (x *TokenFamily) Reset() {
 	*x = TokenFamily{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[109]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8700,7 +8777,7 @@ func (x *TokenFamily) String() string {
 func (*TokenFamily) ProtoMessage() {}
 
 func (x *TokenFamily) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[109]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8713,7 +8790,7 @@ func (x *TokenFamily) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenFamily.ProtoReflect.Descriptor instead.
 func (*TokenFamily) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{109}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *TokenFamily) GetId() uint64 {
@@ -8783,7 +8860,7 @@ type Rotation struct {
 
 func (x *Rotation) Reset() {
 	*x = Rotation{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[110]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8795,7 +8872,7 @@ func (x *Rotation) String() string {
 func (*Rotation) ProtoMessage() {}
 
 func (x *Rotation) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[110]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8808,7 +8885,7 @@ func (x *Rotation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rotation.ProtoReflect.Descriptor instead.
 func (*Rotation) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{110}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *Rotation) GetGeneration() uint64 {
@@ -8848,7 +8925,7 @@ type AuditRecord struct {
 
 func (x *AuditRecord) Reset() {
 	*x = AuditRecord{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[111]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8860,7 +8937,7 @@ func (x *AuditRecord) String() string {
 func (*AuditRecord) ProtoMessage() {}
 
 func (x *AuditRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[111]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8873,7 +8950,7 @@ func (x *AuditRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRecord.ProtoReflect.Descriptor instead.
 func (*AuditRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{111}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *AuditRecord) GetId() uint64 {
@@ -8990,7 +9067,7 @@ type Quota struct {
 
 func (x *Quota) Reset() {
 	*x = Quota{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[112]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9002,7 +9079,7 @@ func (x *Quota) String() string {
 func (*Quota) ProtoMessage() {}
 
 func (x *Quota) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[112]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9015,7 +9092,7 @@ func (x *Quota) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Quota.ProtoReflect.Descriptor instead.
 func (*Quota) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{112}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *Quota) GetId() uint64 {
@@ -9080,7 +9157,7 @@ type PutQuota struct {
 
 func (x *PutQuota) Reset() {
 	*x = PutQuota{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[113]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9092,7 +9169,7 @@ func (x *PutQuota) String() string {
 func (*PutQuota) ProtoMessage() {}
 
 func (x *PutQuota) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[113]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9105,7 +9182,7 @@ func (x *PutQuota) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutQuota.ProtoReflect.Descriptor instead.
 func (*PutQuota) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{113}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *PutQuota) GetPrefix() string {
@@ -9145,7 +9222,7 @@ type DeleteQuota struct {
 
 func (x *DeleteQuota) Reset() {
 	*x = DeleteQuota{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[114]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9157,7 +9234,7 @@ func (x *DeleteQuota) String() string {
 func (*DeleteQuota) ProtoMessage() {}
 
 func (x *DeleteQuota) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[114]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9170,7 +9247,7 @@ func (x *DeleteQuota) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteQuota.ProtoReflect.Descriptor instead.
 func (*DeleteQuota) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{114}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *DeleteQuota) GetPrefix() string {
@@ -9189,7 +9266,7 @@ type ListQuotas struct {
 
 func (x *ListQuotas) Reset() {
 	*x = ListQuotas{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[115]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9201,7 +9278,7 @@ func (x *ListQuotas) String() string {
 func (*ListQuotas) ProtoMessage() {}
 
 func (x *ListQuotas) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[115]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9214,7 +9291,7 @@ func (x *ListQuotas) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListQuotas.ProtoReflect.Descriptor instead.
 func (*ListQuotas) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{115}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{116}
 }
 
 type QuotaInfo struct {
@@ -9233,7 +9310,7 @@ type QuotaInfo struct {
 
 func (x *QuotaInfo) Reset() {
 	*x = QuotaInfo{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[116]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9245,7 +9322,7 @@ func (x *QuotaInfo) String() string {
 func (*QuotaInfo) ProtoMessage() {}
 
 func (x *QuotaInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[116]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9258,7 +9335,7 @@ func (x *QuotaInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QuotaInfo.ProtoReflect.Descriptor instead.
 func (*QuotaInfo) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{116}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *QuotaInfo) GetPrefix() string {
@@ -9327,7 +9404,7 @@ type QuotaList struct {
 
 func (x *QuotaList) Reset() {
 	*x = QuotaList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[117]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9339,7 +9416,7 @@ func (x *QuotaList) String() string {
 func (*QuotaList) ProtoMessage() {}
 
 func (x *QuotaList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[117]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9352,7 +9429,7 @@ func (x *QuotaList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QuotaList.ProtoReflect.Descriptor instead.
 func (*QuotaList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{117}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *QuotaList) GetQuotas() []*QuotaInfo {
@@ -9772,7 +9849,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x05after\x18\x04 \x01(\tR\x05after\"W\n" +
 	"\tFoundJobs\x126\n" +
 	"\x04jobs\x18\x01 \x03(\v2\".fastqueue.fsm.admin.PeekedMessageR\x04jobs\x12\x12\n" +
-	"\x04next\x18\x02 \x01(\tR\x04next\"\x87\x02\n" +
+	"\x04next\x18\x02 \x01(\tR\x04next\"\xa7\x02\n" +
 	"\n" +
 	"SearchJobs\x12@\n" +
 	"\x06filter\x18\x01 \x01(\v2\".fastqueue.fsm.admin.MessageFilterB\x04\x88\xb5\x18\aR\x06filter\x12)\n" +
@@ -9781,11 +9858,17 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x05queue\x18\x04 \x01(\tB\x04\x88\xb5\x18\aR\x05queue\x12\x1a\n" +
 	"\x05after\x18\x05 \x01(\x04B\x04\x88\xb5\x18\aR\x05after\x12\x1a\n" +
 	"\x05limit\x18\x06 \x01(\rB\x04\x88\xb5\x18\aR\x05limit\x12\x1a\n" +
-	"\x05count\x18\a \x01(\bB\x04\x88\xb5\x18\aR\x05count\"\xa3\x01\n" +
+	"\x05count\x18\a \x01(\bB\x04\x88\xb5\x18\aR\x05count\x12\x1e\n" +
+	"\aerasure\x18\b \x01(\bB\x04\x88\xb5\x18\aR\aerasure\"\xe3\x01\n" +
 	"\fSearchResult\x12<\n" +
 	"\x04jobs\x18\x01 \x03(\v2\".fastqueue.fsm.admin.PeekedMessageB\x04\x88\xb5\x18\aR\x04jobs\x12;\n" +
 	"\x06counts\x18\x02 \x03(\v2\x1d.fastqueue.fsm.admin.JobCountB\x04\x88\xb5\x18\aR\x06counts\x12\x18\n" +
-	"\x04next\x18\x03 \x01(\x04B\x04\x88\xb5\x18\aR\x04next\"{\n" +
+	"\x04next\x18\x03 \x01(\x04B\x04\x88\xb5\x18\aR\x04next\x12>\n" +
+	"\bremnants\x18\x04 \x03(\v2\x1c.fastqueue.fsm.admin.RemnantB\x04\x88\xb5\x18\aR\bremnants\"Y\n" +
+	"\aRemnant\x12\x18\n" +
+	"\x04kind\x18\x01 \x01(\tB\x04\x88\xb5\x18\aR\x04kind\x12\x1a\n" +
+	"\x05queue\x18\x02 \x01(\tB\x04\x88\xb5\x18\aR\x05queue\x12\x18\n" +
+	"\x04name\x18\x03 \x01(\tB\x04\x88\xb5\x18\aR\x04name\"{\n" +
 	"\bJobCount\x12\x1a\n" +
 	"\x05queue\x18\x01 \x01(\tB\x04\x88\xb5\x18\aR\x05queue\x127\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x1b.fastqueue.fsm.MessageStateB\x04\x88\xb5\x18\aR\x05state\x12\x1a\n" +
@@ -10234,7 +10317,7 @@ func file_fsm_fsmpb_admin_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_fsmpb_admin_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_fsm_fsmpb_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 118)
+var file_fsm_fsmpb_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 119)
 var file_fsm_fsmpb_admin_proto_goTypes = []any{
 	(TaskStatus)(0),                 // 0: fastqueue.fsm.admin.TaskStatus
 	(*RegisterSession)(nil),         // 1: fastqueue.fsm.admin.RegisterSession
@@ -10309,110 +10392,111 @@ var file_fsm_fsmpb_admin_proto_goTypes = []any{
 	(*FoundJobs)(nil),               // 70: fastqueue.fsm.admin.FoundJobs
 	(*SearchJobs)(nil),              // 71: fastqueue.fsm.admin.SearchJobs
 	(*SearchResult)(nil),            // 72: fastqueue.fsm.admin.SearchResult
-	(*JobCount)(nil),                // 73: fastqueue.fsm.admin.JobCount
-	(*MessageFilter)(nil),           // 74: fastqueue.fsm.admin.MessageFilter
-	(*PeekPosition)(nil),            // 75: fastqueue.fsm.admin.PeekPosition
-	(*QueryResult)(nil),             // 76: fastqueue.fsm.admin.QueryResult
-	(*UserList)(nil),                // 77: fastqueue.fsm.admin.UserList
-	(*APIKeyList)(nil),              // 78: fastqueue.fsm.admin.APIKeyList
-	(*JoinKeyList)(nil),             // 79: fastqueue.fsm.admin.JoinKeyList
-	(*TaskList)(nil),                // 80: fastqueue.fsm.admin.TaskList
-	(*GroupList)(nil),               // 81: fastqueue.fsm.admin.GroupList
-	(*GroupInfo)(nil),               // 82: fastqueue.fsm.admin.GroupInfo
-	(*ScheduleList)(nil),            // 83: fastqueue.fsm.admin.ScheduleList
-	(*Schedule)(nil),                // 84: fastqueue.fsm.admin.Schedule
-	(*AuditList)(nil),               // 85: fastqueue.fsm.admin.AuditList
-	(*PeekResult)(nil),              // 86: fastqueue.fsm.admin.PeekResult
-	(*WaitReason)(nil),              // 87: fastqueue.fsm.admin.WaitReason
-	(*PeekedMessage)(nil),           // 88: fastqueue.fsm.admin.PeekedMessage
-	(*QueueList)(nil),               // 89: fastqueue.fsm.admin.QueueList
-	(*Keys)(nil),                    // 90: fastqueue.fsm.admin.Keys
-	(*QueueInfo)(nil),               // 91: fastqueue.fsm.admin.QueueInfo
-	(*LimiterInfo)(nil),             // 92: fastqueue.fsm.admin.LimiterInfo
-	(*LimiterMember)(nil),           // 93: fastqueue.fsm.admin.LimiterMember
-	(*HungJobs)(nil),                // 94: fastqueue.fsm.admin.HungJobs
-	(*Blocker)(nil),                 // 95: fastqueue.fsm.admin.Blocker
-	(*Subscriber)(nil),              // 96: fastqueue.fsm.admin.Subscriber
-	(*QueueNeeds)(nil),              // 97: fastqueue.fsm.admin.QueueNeeds
-	(*Task)(nil),                    // 98: fastqueue.fsm.admin.Task
-	(*Cluster)(nil),                 // 99: fastqueue.fsm.admin.Cluster
-	(*JoinKey)(nil),                 // 100: fastqueue.fsm.admin.JoinKey
-	(*SigningKey)(nil),              // 101: fastqueue.fsm.admin.SigningKey
-	(*Member)(nil),                  // 102: fastqueue.fsm.admin.Member
-	(*User)(nil),                    // 103: fastqueue.fsm.admin.User
-	(*APIKey)(nil),                  // 104: fastqueue.fsm.admin.APIKey
-	(*Issuer)(nil),                  // 105: fastqueue.fsm.admin.Issuer
-	(*IssuerRule)(nil),              // 106: fastqueue.fsm.admin.IssuerRule
-	(*DeleteIssuer)(nil),            // 107: fastqueue.fsm.admin.DeleteIssuer
-	(*ListIssuers)(nil),             // 108: fastqueue.fsm.admin.ListIssuers
-	(*IssuerList)(nil),              // 109: fastqueue.fsm.admin.IssuerList
-	(*TokenFamily)(nil),             // 110: fastqueue.fsm.admin.TokenFamily
-	(*Rotation)(nil),                // 111: fastqueue.fsm.admin.Rotation
-	(*AuditRecord)(nil),             // 112: fastqueue.fsm.admin.AuditRecord
-	(*Quota)(nil),                   // 113: fastqueue.fsm.admin.Quota
-	(*PutQuota)(nil),                // 114: fastqueue.fsm.admin.PutQuota
-	(*DeleteQuota)(nil),             // 115: fastqueue.fsm.admin.DeleteQuota
-	(*ListQuotas)(nil),              // 116: fastqueue.fsm.admin.ListQuotas
-	(*QuotaInfo)(nil),               // 117: fastqueue.fsm.admin.QuotaInfo
-	(*QuotaList)(nil),               // 118: fastqueue.fsm.admin.QuotaList
-	(*Right)(nil),                   // 119: fastqueue.fsm.Right
-	(*Principal)(nil),               // 120: fastqueue.fsm.Principal
-	(*QueueSettings)(nil),           // 121: fastqueue.fsm.QueueSettings
-	(*Tag)(nil),                     // 122: fastqueue.fsm.Tag
-	(*MessageReturn)(nil),           // 123: fastqueue.fsm.MessageReturn
-	(*Cancel)(nil),                  // 124: fastqueue.fsm.Cancel
-	(*SignalMessage)(nil),           // 125: fastqueue.fsm.SignalMessage
-	(*ListSets)(nil),                // 126: fastqueue.fsm.admin.ListSets
-	(*GetSet)(nil),                  // 127: fastqueue.fsm.admin.GetSet
-	(*Receipt)(nil),                 // 128: fastqueue.fsm.Receipt
-	(MessageState)(0),               // 129: fastqueue.fsm.MessageState
-	(*Attribute)(nil),               // 130: fastqueue.fsm.Attribute
-	(*Error)(nil),                   // 131: fastqueue.fsm.Error
-	(*SetList)(nil),                 // 132: fastqueue.fsm.admin.SetList
-	(*Set)(nil),                     // 133: fastqueue.fsm.admin.Set
-	(*JobPause)(nil),                // 134: fastqueue.fsm.JobPause
-	(*NewMessage)(nil),              // 135: fastqueue.fsm.NewMessage
-	(*OutputChunk)(nil),             // 136: fastqueue.fsm.OutputChunk
-	(*Message)(nil),                 // 137: fastqueue.fsm.Message
-	(*Failure)(nil),                 // 138: fastqueue.fsm.Failure
-	(*Waiting)(nil),                 // 139: fastqueue.fsm.Waiting
-	(*Step)(nil),                    // 140: fastqueue.fsm.Step
-	(*Stop)(nil),                    // 141: fastqueue.fsm.Stop
-	(*Rollback)(nil),                // 142: fastqueue.fsm.Rollback
-	(*QueueTopics)(nil),             // 143: fastqueue.fsm.QueueTopics
-	(*Burst)(nil),                   // 144: fastqueue.fsm.Burst
-	(*Warning)(nil),                 // 145: fastqueue.fsm.Warning
+	(*Remnant)(nil),                 // 73: fastqueue.fsm.admin.Remnant
+	(*JobCount)(nil),                // 74: fastqueue.fsm.admin.JobCount
+	(*MessageFilter)(nil),           // 75: fastqueue.fsm.admin.MessageFilter
+	(*PeekPosition)(nil),            // 76: fastqueue.fsm.admin.PeekPosition
+	(*QueryResult)(nil),             // 77: fastqueue.fsm.admin.QueryResult
+	(*UserList)(nil),                // 78: fastqueue.fsm.admin.UserList
+	(*APIKeyList)(nil),              // 79: fastqueue.fsm.admin.APIKeyList
+	(*JoinKeyList)(nil),             // 80: fastqueue.fsm.admin.JoinKeyList
+	(*TaskList)(nil),                // 81: fastqueue.fsm.admin.TaskList
+	(*GroupList)(nil),               // 82: fastqueue.fsm.admin.GroupList
+	(*GroupInfo)(nil),               // 83: fastqueue.fsm.admin.GroupInfo
+	(*ScheduleList)(nil),            // 84: fastqueue.fsm.admin.ScheduleList
+	(*Schedule)(nil),                // 85: fastqueue.fsm.admin.Schedule
+	(*AuditList)(nil),               // 86: fastqueue.fsm.admin.AuditList
+	(*PeekResult)(nil),              // 87: fastqueue.fsm.admin.PeekResult
+	(*WaitReason)(nil),              // 88: fastqueue.fsm.admin.WaitReason
+	(*PeekedMessage)(nil),           // 89: fastqueue.fsm.admin.PeekedMessage
+	(*QueueList)(nil),               // 90: fastqueue.fsm.admin.QueueList
+	(*Keys)(nil),                    // 91: fastqueue.fsm.admin.Keys
+	(*QueueInfo)(nil),               // 92: fastqueue.fsm.admin.QueueInfo
+	(*LimiterInfo)(nil),             // 93: fastqueue.fsm.admin.LimiterInfo
+	(*LimiterMember)(nil),           // 94: fastqueue.fsm.admin.LimiterMember
+	(*HungJobs)(nil),                // 95: fastqueue.fsm.admin.HungJobs
+	(*Blocker)(nil),                 // 96: fastqueue.fsm.admin.Blocker
+	(*Subscriber)(nil),              // 97: fastqueue.fsm.admin.Subscriber
+	(*QueueNeeds)(nil),              // 98: fastqueue.fsm.admin.QueueNeeds
+	(*Task)(nil),                    // 99: fastqueue.fsm.admin.Task
+	(*Cluster)(nil),                 // 100: fastqueue.fsm.admin.Cluster
+	(*JoinKey)(nil),                 // 101: fastqueue.fsm.admin.JoinKey
+	(*SigningKey)(nil),              // 102: fastqueue.fsm.admin.SigningKey
+	(*Member)(nil),                  // 103: fastqueue.fsm.admin.Member
+	(*User)(nil),                    // 104: fastqueue.fsm.admin.User
+	(*APIKey)(nil),                  // 105: fastqueue.fsm.admin.APIKey
+	(*Issuer)(nil),                  // 106: fastqueue.fsm.admin.Issuer
+	(*IssuerRule)(nil),              // 107: fastqueue.fsm.admin.IssuerRule
+	(*DeleteIssuer)(nil),            // 108: fastqueue.fsm.admin.DeleteIssuer
+	(*ListIssuers)(nil),             // 109: fastqueue.fsm.admin.ListIssuers
+	(*IssuerList)(nil),              // 110: fastqueue.fsm.admin.IssuerList
+	(*TokenFamily)(nil),             // 111: fastqueue.fsm.admin.TokenFamily
+	(*Rotation)(nil),                // 112: fastqueue.fsm.admin.Rotation
+	(*AuditRecord)(nil),             // 113: fastqueue.fsm.admin.AuditRecord
+	(*Quota)(nil),                   // 114: fastqueue.fsm.admin.Quota
+	(*PutQuota)(nil),                // 115: fastqueue.fsm.admin.PutQuota
+	(*DeleteQuota)(nil),             // 116: fastqueue.fsm.admin.DeleteQuota
+	(*ListQuotas)(nil),              // 117: fastqueue.fsm.admin.ListQuotas
+	(*QuotaInfo)(nil),               // 118: fastqueue.fsm.admin.QuotaInfo
+	(*QuotaList)(nil),               // 119: fastqueue.fsm.admin.QuotaList
+	(*Right)(nil),                   // 120: fastqueue.fsm.Right
+	(*Principal)(nil),               // 121: fastqueue.fsm.Principal
+	(*QueueSettings)(nil),           // 122: fastqueue.fsm.QueueSettings
+	(*Tag)(nil),                     // 123: fastqueue.fsm.Tag
+	(*MessageReturn)(nil),           // 124: fastqueue.fsm.MessageReturn
+	(*Cancel)(nil),                  // 125: fastqueue.fsm.Cancel
+	(*SignalMessage)(nil),           // 126: fastqueue.fsm.SignalMessage
+	(*ListSets)(nil),                // 127: fastqueue.fsm.admin.ListSets
+	(*GetSet)(nil),                  // 128: fastqueue.fsm.admin.GetSet
+	(*Receipt)(nil),                 // 129: fastqueue.fsm.Receipt
+	(MessageState)(0),               // 130: fastqueue.fsm.MessageState
+	(*Attribute)(nil),               // 131: fastqueue.fsm.Attribute
+	(*Error)(nil),                   // 132: fastqueue.fsm.Error
+	(*SetList)(nil),                 // 133: fastqueue.fsm.admin.SetList
+	(*Set)(nil),                     // 134: fastqueue.fsm.admin.Set
+	(*JobPause)(nil),                // 135: fastqueue.fsm.JobPause
+	(*NewMessage)(nil),              // 136: fastqueue.fsm.NewMessage
+	(*OutputChunk)(nil),             // 137: fastqueue.fsm.OutputChunk
+	(*Message)(nil),                 // 138: fastqueue.fsm.Message
+	(*Failure)(nil),                 // 139: fastqueue.fsm.Failure
+	(*Waiting)(nil),                 // 140: fastqueue.fsm.Waiting
+	(*Step)(nil),                    // 141: fastqueue.fsm.Step
+	(*Stop)(nil),                    // 142: fastqueue.fsm.Stop
+	(*Rollback)(nil),                // 143: fastqueue.fsm.Rollback
+	(*QueueTopics)(nil),             // 144: fastqueue.fsm.QueueTopics
+	(*Burst)(nil),                   // 145: fastqueue.fsm.Burst
+	(*Warning)(nil),                 // 146: fastqueue.fsm.Warning
 }
 var file_fsm_fsmpb_admin_proto_depIdxs = []int32{
-	99,  // 0: fastqueue.fsm.admin.InitCluster.cluster:type_name -> fastqueue.fsm.admin.Cluster
-	90,  // 1: fastqueue.fsm.admin.InitCluster.keys:type_name -> fastqueue.fsm.admin.Keys
-	102, // 2: fastqueue.fsm.admin.InitCluster.member:type_name -> fastqueue.fsm.admin.Member
-	102, // 3: fastqueue.fsm.admin.PutMember.member:type_name -> fastqueue.fsm.admin.Member
-	119, // 4: fastqueue.fsm.admin.Authorize.right:type_name -> fastqueue.fsm.Right
-	100, // 5: fastqueue.fsm.admin.PutJoinKey.join_key:type_name -> fastqueue.fsm.admin.JoinKey
-	101, // 6: fastqueue.fsm.admin.RotateKeys.signing_key:type_name -> fastqueue.fsm.admin.SigningKey
-	100, // 7: fastqueue.fsm.admin.RotateKeys.join_key:type_name -> fastqueue.fsm.admin.JoinKey
-	119, // 8: fastqueue.fsm.admin.RegisterUser.can:type_name -> fastqueue.fsm.Right
-	120, // 9: fastqueue.fsm.admin.Login.user:type_name -> fastqueue.fsm.Principal
-	120, // 10: fastqueue.fsm.admin.ChangePassword.user:type_name -> fastqueue.fsm.Principal
-	120, // 11: fastqueue.fsm.admin.DeleteUser.user:type_name -> fastqueue.fsm.Principal
-	119, // 12: fastqueue.fsm.admin.SetRights.can:type_name -> fastqueue.fsm.Right
-	119, // 13: fastqueue.fsm.admin.CreateAPIKey.can:type_name -> fastqueue.fsm.Right
-	119, // 14: fastqueue.fsm.admin.UpdateAPIKey.can:type_name -> fastqueue.fsm.Right
-	121, // 15: fastqueue.fsm.admin.CreateQueue.settings:type_name -> fastqueue.fsm.QueueSettings
-	122, // 16: fastqueue.fsm.admin.UpdateQueue.tags:type_name -> fastqueue.fsm.Tag
-	122, // 17: fastqueue.fsm.admin.UpdateQueue.sqs_attributes:type_name -> fastqueue.fsm.Tag
+	100, // 0: fastqueue.fsm.admin.InitCluster.cluster:type_name -> fastqueue.fsm.admin.Cluster
+	91,  // 1: fastqueue.fsm.admin.InitCluster.keys:type_name -> fastqueue.fsm.admin.Keys
+	103, // 2: fastqueue.fsm.admin.InitCluster.member:type_name -> fastqueue.fsm.admin.Member
+	103, // 3: fastqueue.fsm.admin.PutMember.member:type_name -> fastqueue.fsm.admin.Member
+	120, // 4: fastqueue.fsm.admin.Authorize.right:type_name -> fastqueue.fsm.Right
+	101, // 5: fastqueue.fsm.admin.PutJoinKey.join_key:type_name -> fastqueue.fsm.admin.JoinKey
+	102, // 6: fastqueue.fsm.admin.RotateKeys.signing_key:type_name -> fastqueue.fsm.admin.SigningKey
+	101, // 7: fastqueue.fsm.admin.RotateKeys.join_key:type_name -> fastqueue.fsm.admin.JoinKey
+	120, // 8: fastqueue.fsm.admin.RegisterUser.can:type_name -> fastqueue.fsm.Right
+	121, // 9: fastqueue.fsm.admin.Login.user:type_name -> fastqueue.fsm.Principal
+	121, // 10: fastqueue.fsm.admin.ChangePassword.user:type_name -> fastqueue.fsm.Principal
+	121, // 11: fastqueue.fsm.admin.DeleteUser.user:type_name -> fastqueue.fsm.Principal
+	120, // 12: fastqueue.fsm.admin.SetRights.can:type_name -> fastqueue.fsm.Right
+	120, // 13: fastqueue.fsm.admin.CreateAPIKey.can:type_name -> fastqueue.fsm.Right
+	120, // 14: fastqueue.fsm.admin.UpdateAPIKey.can:type_name -> fastqueue.fsm.Right
+	122, // 15: fastqueue.fsm.admin.CreateQueue.settings:type_name -> fastqueue.fsm.QueueSettings
+	123, // 16: fastqueue.fsm.admin.UpdateQueue.tags:type_name -> fastqueue.fsm.Tag
+	123, // 17: fastqueue.fsm.admin.UpdateQueue.sqs_attributes:type_name -> fastqueue.fsm.Tag
 	27,  // 18: fastqueue.fsm.admin.UpdateQueue.topics:type_name -> fastqueue.fsm.admin.TopicList
 	28,  // 19: fastqueue.fsm.admin.UpdateQueue.labels:type_name -> fastqueue.fsm.admin.LabelList
-	74,  // 20: fastqueue.fsm.admin.CreateTask.filter:type_name -> fastqueue.fsm.admin.MessageFilter
-	123, // 21: fastqueue.fsm.admin.CreateTask.return:type_name -> fastqueue.fsm.MessageReturn
-	124, // 22: fastqueue.fsm.admin.CreateTask.cancel:type_name -> fastqueue.fsm.Cancel
-	125, // 23: fastqueue.fsm.admin.CreateTask.stop:type_name -> fastqueue.fsm.SignalMessage
-	84,  // 24: fastqueue.fsm.admin.CreateSchedule.schedule:type_name -> fastqueue.fsm.admin.Schedule
-	84,  // 25: fastqueue.fsm.admin.UpdateSchedule.schedule:type_name -> fastqueue.fsm.admin.Schedule
-	84,  // 26: fastqueue.fsm.admin.PutCustomerSchedule.schedule:type_name -> fastqueue.fsm.admin.Schedule
+	75,  // 20: fastqueue.fsm.admin.CreateTask.filter:type_name -> fastqueue.fsm.admin.MessageFilter
+	124, // 21: fastqueue.fsm.admin.CreateTask.return:type_name -> fastqueue.fsm.MessageReturn
+	125, // 22: fastqueue.fsm.admin.CreateTask.cancel:type_name -> fastqueue.fsm.Cancel
+	126, // 23: fastqueue.fsm.admin.CreateTask.stop:type_name -> fastqueue.fsm.SignalMessage
+	85,  // 24: fastqueue.fsm.admin.CreateSchedule.schedule:type_name -> fastqueue.fsm.admin.Schedule
+	85,  // 25: fastqueue.fsm.admin.UpdateSchedule.schedule:type_name -> fastqueue.fsm.admin.Schedule
+	85,  // 26: fastqueue.fsm.admin.PutCustomerSchedule.schedule:type_name -> fastqueue.fsm.admin.Schedule
 	46,  // 27: fastqueue.fsm.admin.FireCustomerSchedules.firings:type_name -> fastqueue.fsm.admin.Firing
-	120, // 28: fastqueue.fsm.admin.Query.principal:type_name -> fastqueue.fsm.Principal
+	121, // 28: fastqueue.fsm.admin.Query.principal:type_name -> fastqueue.fsm.Principal
 	49,  // 29: fastqueue.fsm.admin.Query.get_user:type_name -> fastqueue.fsm.admin.GetUser
 	52,  // 30: fastqueue.fsm.admin.Query.list_queues:type_name -> fastqueue.fsm.admin.ListQueues
 	58,  // 31: fastqueue.fsm.admin.Query.get_keys:type_name -> fastqueue.fsm.admin.GetKeys
@@ -10429,107 +10513,108 @@ var file_fsm_fsmpb_admin_proto_depIdxs = []int32{
 	54,  // 42: fastqueue.fsm.admin.Query.list_schedules:type_name -> fastqueue.fsm.admin.ListSchedules
 	66,  // 43: fastqueue.fsm.admin.Query.find_api_key:type_name -> fastqueue.fsm.admin.FindAPIKey
 	50,  // 44: fastqueue.fsm.admin.Query.check_leases:type_name -> fastqueue.fsm.admin.CheckLeases
-	126, // 45: fastqueue.fsm.admin.Query.list_sets:type_name -> fastqueue.fsm.admin.ListSets
-	127, // 46: fastqueue.fsm.admin.Query.get_set:type_name -> fastqueue.fsm.admin.GetSet
-	108, // 47: fastqueue.fsm.admin.Query.list_issuers:type_name -> fastqueue.fsm.admin.ListIssuers
+	127, // 45: fastqueue.fsm.admin.Query.list_sets:type_name -> fastqueue.fsm.admin.ListSets
+	128, // 46: fastqueue.fsm.admin.Query.get_set:type_name -> fastqueue.fsm.admin.GetSet
+	109, // 47: fastqueue.fsm.admin.Query.list_issuers:type_name -> fastqueue.fsm.admin.ListIssuers
 	56,  // 48: fastqueue.fsm.admin.Query.check_schedule_name:type_name -> fastqueue.fsm.admin.CheckScheduleName
 	69,  // 49: fastqueue.fsm.admin.Query.find_jobs:type_name -> fastqueue.fsm.admin.FindJobs
-	116, // 50: fastqueue.fsm.admin.Query.list_quotas:type_name -> fastqueue.fsm.admin.ListQuotas
+	117, // 50: fastqueue.fsm.admin.Query.list_quotas:type_name -> fastqueue.fsm.admin.ListQuotas
 	55,  // 51: fastqueue.fsm.admin.Query.list_customer_schedules:type_name -> fastqueue.fsm.admin.ListCustomerSchedules
 	32,  // 52: fastqueue.fsm.admin.Query.count_losses:type_name -> fastqueue.fsm.admin.CountLosses
 	71,  // 53: fastqueue.fsm.admin.Query.search_jobs:type_name -> fastqueue.fsm.admin.SearchJobs
-	128, // 54: fastqueue.fsm.admin.CheckLeases.receipts:type_name -> fastqueue.fsm.Receipt
-	122, // 55: fastqueue.fsm.admin.ListQueues.tag:type_name -> fastqueue.fsm.Tag
-	119, // 56: fastqueue.fsm.admin.CheckPrincipal.right:type_name -> fastqueue.fsm.Right
-	119, // 57: fastqueue.fsm.admin.Caller.can:type_name -> fastqueue.fsm.Right
-	74,  // 58: fastqueue.fsm.admin.PeekMessages.filter:type_name -> fastqueue.fsm.admin.MessageFilter
-	75,  // 59: fastqueue.fsm.admin.PeekMessages.after:type_name -> fastqueue.fsm.admin.PeekPosition
-	88,  // 60: fastqueue.fsm.admin.FoundJobs.jobs:type_name -> fastqueue.fsm.admin.PeekedMessage
-	74,  // 61: fastqueue.fsm.admin.SearchJobs.filter:type_name -> fastqueue.fsm.admin.MessageFilter
-	88,  // 62: fastqueue.fsm.admin.SearchResult.jobs:type_name -> fastqueue.fsm.admin.PeekedMessage
-	73,  // 63: fastqueue.fsm.admin.SearchResult.counts:type_name -> fastqueue.fsm.admin.JobCount
-	129, // 64: fastqueue.fsm.admin.JobCount.state:type_name -> fastqueue.fsm.MessageState
-	129, // 65: fastqueue.fsm.admin.MessageFilter.state:type_name -> fastqueue.fsm.MessageState
-	130, // 66: fastqueue.fsm.admin.MessageFilter.attributes:type_name -> fastqueue.fsm.Attribute
-	129, // 67: fastqueue.fsm.admin.PeekPosition.state:type_name -> fastqueue.fsm.MessageState
-	131, // 68: fastqueue.fsm.admin.QueryResult.error:type_name -> fastqueue.fsm.Error
-	103, // 69: fastqueue.fsm.admin.QueryResult.user:type_name -> fastqueue.fsm.admin.User
-	89,  // 70: fastqueue.fsm.admin.QueryResult.queues:type_name -> fastqueue.fsm.admin.QueueList
-	90,  // 71: fastqueue.fsm.admin.QueryResult.keys:type_name -> fastqueue.fsm.admin.Keys
-	91,  // 72: fastqueue.fsm.admin.QueryResult.queue:type_name -> fastqueue.fsm.admin.QueueInfo
-	77,  // 73: fastqueue.fsm.admin.QueryResult.users:type_name -> fastqueue.fsm.admin.UserList
-	78,  // 74: fastqueue.fsm.admin.QueryResult.api_keys:type_name -> fastqueue.fsm.admin.APIKeyList
-	79,  // 75: fastqueue.fsm.admin.QueryResult.join_keys:type_name -> fastqueue.fsm.admin.JoinKeyList
-	86,  // 76: fastqueue.fsm.admin.QueryResult.peek:type_name -> fastqueue.fsm.admin.PeekResult
-	80,  // 77: fastqueue.fsm.admin.QueryResult.tasks:type_name -> fastqueue.fsm.admin.TaskList
-	61,  // 78: fastqueue.fsm.admin.QueryResult.caller:type_name -> fastqueue.fsm.admin.Caller
-	85,  // 79: fastqueue.fsm.admin.QueryResult.audit:type_name -> fastqueue.fsm.admin.AuditList
-	81,  // 80: fastqueue.fsm.admin.QueryResult.groups:type_name -> fastqueue.fsm.admin.GroupList
-	83,  // 81: fastqueue.fsm.admin.QueryResult.schedules:type_name -> fastqueue.fsm.admin.ScheduleList
-	104, // 82: fastqueue.fsm.admin.QueryResult.api_key:type_name -> fastqueue.fsm.admin.APIKey
-	51,  // 83: fastqueue.fsm.admin.QueryResult.lost_leases:type_name -> fastqueue.fsm.admin.LostLeases
-	132, // 84: fastqueue.fsm.admin.QueryResult.sets:type_name -> fastqueue.fsm.admin.SetList
-	133, // 85: fastqueue.fsm.admin.QueryResult.set:type_name -> fastqueue.fsm.admin.Set
-	109, // 86: fastqueue.fsm.admin.QueryResult.issuers:type_name -> fastqueue.fsm.admin.IssuerList
-	70,  // 87: fastqueue.fsm.admin.QueryResult.found:type_name -> fastqueue.fsm.admin.FoundJobs
-	118, // 88: fastqueue.fsm.admin.QueryResult.quotas:type_name -> fastqueue.fsm.admin.QuotaList
-	33,  // 89: fastqueue.fsm.admin.QueryResult.losses:type_name -> fastqueue.fsm.admin.Losses
-	72,  // 90: fastqueue.fsm.admin.QueryResult.search:type_name -> fastqueue.fsm.admin.SearchResult
-	103, // 91: fastqueue.fsm.admin.UserList.users:type_name -> fastqueue.fsm.admin.User
-	104, // 92: fastqueue.fsm.admin.APIKeyList.api_keys:type_name -> fastqueue.fsm.admin.APIKey
-	100, // 93: fastqueue.fsm.admin.JoinKeyList.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
-	98,  // 94: fastqueue.fsm.admin.TaskList.tasks:type_name -> fastqueue.fsm.admin.Task
-	82,  // 95: fastqueue.fsm.admin.GroupList.groups:type_name -> fastqueue.fsm.admin.GroupInfo
-	134, // 96: fastqueue.fsm.admin.GroupInfo.pause:type_name -> fastqueue.fsm.JobPause
-	84,  // 97: fastqueue.fsm.admin.ScheduleList.schedules:type_name -> fastqueue.fsm.admin.Schedule
-	135, // 98: fastqueue.fsm.admin.Schedule.message:type_name -> fastqueue.fsm.NewMessage
-	112, // 99: fastqueue.fsm.admin.AuditList.records:type_name -> fastqueue.fsm.admin.AuditRecord
-	88,  // 100: fastqueue.fsm.admin.PeekResult.messages:type_name -> fastqueue.fsm.admin.PeekedMessage
-	75,  // 101: fastqueue.fsm.admin.PeekResult.next:type_name -> fastqueue.fsm.admin.PeekPosition
-	87,  // 102: fastqueue.fsm.admin.PeekResult.why:type_name -> fastqueue.fsm.admin.WaitReason
-	136, // 103: fastqueue.fsm.admin.PeekResult.output:type_name -> fastqueue.fsm.OutputChunk
-	129, // 104: fastqueue.fsm.admin.WaitReason.job_state:type_name -> fastqueue.fsm.MessageState
-	91,  // 105: fastqueue.fsm.admin.WaitReason.queue:type_name -> fastqueue.fsm.admin.QueueInfo
-	137, // 106: fastqueue.fsm.admin.PeekedMessage.message:type_name -> fastqueue.fsm.Message
-	129, // 107: fastqueue.fsm.admin.PeekedMessage.state:type_name -> fastqueue.fsm.MessageState
-	138, // 108: fastqueue.fsm.admin.PeekedMessage.failures:type_name -> fastqueue.fsm.Failure
-	139, // 109: fastqueue.fsm.admin.PeekedMessage.waiting:type_name -> fastqueue.fsm.Waiting
-	140, // 110: fastqueue.fsm.admin.PeekedMessage.steps:type_name -> fastqueue.fsm.Step
-	141, // 111: fastqueue.fsm.admin.PeekedMessage.stop:type_name -> fastqueue.fsm.Stop
-	142, // 112: fastqueue.fsm.admin.PeekedMessage.rollback:type_name -> fastqueue.fsm.Rollback
-	91,  // 113: fastqueue.fsm.admin.QueueList.queues:type_name -> fastqueue.fsm.admin.QueueInfo
-	101, // 114: fastqueue.fsm.admin.Keys.signing_keys:type_name -> fastqueue.fsm.admin.SigningKey
-	100, // 115: fastqueue.fsm.admin.Keys.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
-	121, // 116: fastqueue.fsm.admin.QueueInfo.settings:type_name -> fastqueue.fsm.QueueSettings
-	97,  // 117: fastqueue.fsm.admin.QueueInfo.needed_by:type_name -> fastqueue.fsm.admin.QueueNeeds
-	143, // 118: fastqueue.fsm.admin.QueueInfo.topics:type_name -> fastqueue.fsm.QueueTopics
-	96,  // 119: fastqueue.fsm.admin.QueueInfo.subscribers:type_name -> fastqueue.fsm.admin.Subscriber
-	95,  // 120: fastqueue.fsm.admin.QueueInfo.blocked_by:type_name -> fastqueue.fsm.admin.Blocker
-	134, // 121: fastqueue.fsm.admin.QueueInfo.pause:type_name -> fastqueue.fsm.JobPause
-	94,  // 122: fastqueue.fsm.admin.QueueInfo.hung:type_name -> fastqueue.fsm.admin.HungJobs
-	92,  // 123: fastqueue.fsm.admin.QueueInfo.limiter:type_name -> fastqueue.fsm.admin.LimiterInfo
-	93,  // 124: fastqueue.fsm.admin.LimiterInfo.members:type_name -> fastqueue.fsm.admin.LimiterMember
-	0,   // 125: fastqueue.fsm.admin.Task.status:type_name -> fastqueue.fsm.admin.TaskStatus
-	35,  // 126: fastqueue.fsm.admin.Task.create:type_name -> fastqueue.fsm.admin.CreateTask
-	144, // 127: fastqueue.fsm.admin.Task.recent:type_name -> fastqueue.fsm.Burst
-	131, // 128: fastqueue.fsm.admin.Task.error:type_name -> fastqueue.fsm.Error
-	131, // 129: fastqueue.fsm.admin.Task.cannot_move_steps:type_name -> fastqueue.fsm.Error
-	145, // 130: fastqueue.fsm.admin.Task.warning:type_name -> fastqueue.fsm.Warning
-	119, // 131: fastqueue.fsm.admin.Task.can:type_name -> fastqueue.fsm.Right
-	119, // 132: fastqueue.fsm.admin.User.can:type_name -> fastqueue.fsm.Right
-	110, // 133: fastqueue.fsm.admin.User.logins:type_name -> fastqueue.fsm.admin.TokenFamily
-	119, // 134: fastqueue.fsm.admin.APIKey.can:type_name -> fastqueue.fsm.Right
-	106, // 135: fastqueue.fsm.admin.Issuer.rules:type_name -> fastqueue.fsm.admin.IssuerRule
-	122, // 136: fastqueue.fsm.admin.IssuerRule.claims:type_name -> fastqueue.fsm.Tag
-	119, // 137: fastqueue.fsm.admin.IssuerRule.can:type_name -> fastqueue.fsm.Right
-	105, // 138: fastqueue.fsm.admin.IssuerList.issuers:type_name -> fastqueue.fsm.admin.Issuer
-	111, // 139: fastqueue.fsm.admin.TokenFamily.recent:type_name -> fastqueue.fsm.admin.Rotation
-	117, // 140: fastqueue.fsm.admin.QuotaList.quotas:type_name -> fastqueue.fsm.admin.QuotaInfo
-	141, // [141:141] is the sub-list for method output_type
-	141, // [141:141] is the sub-list for method input_type
-	141, // [141:141] is the sub-list for extension type_name
-	141, // [141:141] is the sub-list for extension extendee
-	0,   // [0:141] is the sub-list for field type_name
+	129, // 54: fastqueue.fsm.admin.CheckLeases.receipts:type_name -> fastqueue.fsm.Receipt
+	123, // 55: fastqueue.fsm.admin.ListQueues.tag:type_name -> fastqueue.fsm.Tag
+	120, // 56: fastqueue.fsm.admin.CheckPrincipal.right:type_name -> fastqueue.fsm.Right
+	120, // 57: fastqueue.fsm.admin.Caller.can:type_name -> fastqueue.fsm.Right
+	75,  // 58: fastqueue.fsm.admin.PeekMessages.filter:type_name -> fastqueue.fsm.admin.MessageFilter
+	76,  // 59: fastqueue.fsm.admin.PeekMessages.after:type_name -> fastqueue.fsm.admin.PeekPosition
+	89,  // 60: fastqueue.fsm.admin.FoundJobs.jobs:type_name -> fastqueue.fsm.admin.PeekedMessage
+	75,  // 61: fastqueue.fsm.admin.SearchJobs.filter:type_name -> fastqueue.fsm.admin.MessageFilter
+	89,  // 62: fastqueue.fsm.admin.SearchResult.jobs:type_name -> fastqueue.fsm.admin.PeekedMessage
+	74,  // 63: fastqueue.fsm.admin.SearchResult.counts:type_name -> fastqueue.fsm.admin.JobCount
+	73,  // 64: fastqueue.fsm.admin.SearchResult.remnants:type_name -> fastqueue.fsm.admin.Remnant
+	130, // 65: fastqueue.fsm.admin.JobCount.state:type_name -> fastqueue.fsm.MessageState
+	130, // 66: fastqueue.fsm.admin.MessageFilter.state:type_name -> fastqueue.fsm.MessageState
+	131, // 67: fastqueue.fsm.admin.MessageFilter.attributes:type_name -> fastqueue.fsm.Attribute
+	130, // 68: fastqueue.fsm.admin.PeekPosition.state:type_name -> fastqueue.fsm.MessageState
+	132, // 69: fastqueue.fsm.admin.QueryResult.error:type_name -> fastqueue.fsm.Error
+	104, // 70: fastqueue.fsm.admin.QueryResult.user:type_name -> fastqueue.fsm.admin.User
+	90,  // 71: fastqueue.fsm.admin.QueryResult.queues:type_name -> fastqueue.fsm.admin.QueueList
+	91,  // 72: fastqueue.fsm.admin.QueryResult.keys:type_name -> fastqueue.fsm.admin.Keys
+	92,  // 73: fastqueue.fsm.admin.QueryResult.queue:type_name -> fastqueue.fsm.admin.QueueInfo
+	78,  // 74: fastqueue.fsm.admin.QueryResult.users:type_name -> fastqueue.fsm.admin.UserList
+	79,  // 75: fastqueue.fsm.admin.QueryResult.api_keys:type_name -> fastqueue.fsm.admin.APIKeyList
+	80,  // 76: fastqueue.fsm.admin.QueryResult.join_keys:type_name -> fastqueue.fsm.admin.JoinKeyList
+	87,  // 77: fastqueue.fsm.admin.QueryResult.peek:type_name -> fastqueue.fsm.admin.PeekResult
+	81,  // 78: fastqueue.fsm.admin.QueryResult.tasks:type_name -> fastqueue.fsm.admin.TaskList
+	61,  // 79: fastqueue.fsm.admin.QueryResult.caller:type_name -> fastqueue.fsm.admin.Caller
+	86,  // 80: fastqueue.fsm.admin.QueryResult.audit:type_name -> fastqueue.fsm.admin.AuditList
+	82,  // 81: fastqueue.fsm.admin.QueryResult.groups:type_name -> fastqueue.fsm.admin.GroupList
+	84,  // 82: fastqueue.fsm.admin.QueryResult.schedules:type_name -> fastqueue.fsm.admin.ScheduleList
+	105, // 83: fastqueue.fsm.admin.QueryResult.api_key:type_name -> fastqueue.fsm.admin.APIKey
+	51,  // 84: fastqueue.fsm.admin.QueryResult.lost_leases:type_name -> fastqueue.fsm.admin.LostLeases
+	133, // 85: fastqueue.fsm.admin.QueryResult.sets:type_name -> fastqueue.fsm.admin.SetList
+	134, // 86: fastqueue.fsm.admin.QueryResult.set:type_name -> fastqueue.fsm.admin.Set
+	110, // 87: fastqueue.fsm.admin.QueryResult.issuers:type_name -> fastqueue.fsm.admin.IssuerList
+	70,  // 88: fastqueue.fsm.admin.QueryResult.found:type_name -> fastqueue.fsm.admin.FoundJobs
+	119, // 89: fastqueue.fsm.admin.QueryResult.quotas:type_name -> fastqueue.fsm.admin.QuotaList
+	33,  // 90: fastqueue.fsm.admin.QueryResult.losses:type_name -> fastqueue.fsm.admin.Losses
+	72,  // 91: fastqueue.fsm.admin.QueryResult.search:type_name -> fastqueue.fsm.admin.SearchResult
+	104, // 92: fastqueue.fsm.admin.UserList.users:type_name -> fastqueue.fsm.admin.User
+	105, // 93: fastqueue.fsm.admin.APIKeyList.api_keys:type_name -> fastqueue.fsm.admin.APIKey
+	101, // 94: fastqueue.fsm.admin.JoinKeyList.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
+	99,  // 95: fastqueue.fsm.admin.TaskList.tasks:type_name -> fastqueue.fsm.admin.Task
+	83,  // 96: fastqueue.fsm.admin.GroupList.groups:type_name -> fastqueue.fsm.admin.GroupInfo
+	135, // 97: fastqueue.fsm.admin.GroupInfo.pause:type_name -> fastqueue.fsm.JobPause
+	85,  // 98: fastqueue.fsm.admin.ScheduleList.schedules:type_name -> fastqueue.fsm.admin.Schedule
+	136, // 99: fastqueue.fsm.admin.Schedule.message:type_name -> fastqueue.fsm.NewMessage
+	113, // 100: fastqueue.fsm.admin.AuditList.records:type_name -> fastqueue.fsm.admin.AuditRecord
+	89,  // 101: fastqueue.fsm.admin.PeekResult.messages:type_name -> fastqueue.fsm.admin.PeekedMessage
+	76,  // 102: fastqueue.fsm.admin.PeekResult.next:type_name -> fastqueue.fsm.admin.PeekPosition
+	88,  // 103: fastqueue.fsm.admin.PeekResult.why:type_name -> fastqueue.fsm.admin.WaitReason
+	137, // 104: fastqueue.fsm.admin.PeekResult.output:type_name -> fastqueue.fsm.OutputChunk
+	130, // 105: fastqueue.fsm.admin.WaitReason.job_state:type_name -> fastqueue.fsm.MessageState
+	92,  // 106: fastqueue.fsm.admin.WaitReason.queue:type_name -> fastqueue.fsm.admin.QueueInfo
+	138, // 107: fastqueue.fsm.admin.PeekedMessage.message:type_name -> fastqueue.fsm.Message
+	130, // 108: fastqueue.fsm.admin.PeekedMessage.state:type_name -> fastqueue.fsm.MessageState
+	139, // 109: fastqueue.fsm.admin.PeekedMessage.failures:type_name -> fastqueue.fsm.Failure
+	140, // 110: fastqueue.fsm.admin.PeekedMessage.waiting:type_name -> fastqueue.fsm.Waiting
+	141, // 111: fastqueue.fsm.admin.PeekedMessage.steps:type_name -> fastqueue.fsm.Step
+	142, // 112: fastqueue.fsm.admin.PeekedMessage.stop:type_name -> fastqueue.fsm.Stop
+	143, // 113: fastqueue.fsm.admin.PeekedMessage.rollback:type_name -> fastqueue.fsm.Rollback
+	92,  // 114: fastqueue.fsm.admin.QueueList.queues:type_name -> fastqueue.fsm.admin.QueueInfo
+	102, // 115: fastqueue.fsm.admin.Keys.signing_keys:type_name -> fastqueue.fsm.admin.SigningKey
+	101, // 116: fastqueue.fsm.admin.Keys.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
+	122, // 117: fastqueue.fsm.admin.QueueInfo.settings:type_name -> fastqueue.fsm.QueueSettings
+	98,  // 118: fastqueue.fsm.admin.QueueInfo.needed_by:type_name -> fastqueue.fsm.admin.QueueNeeds
+	144, // 119: fastqueue.fsm.admin.QueueInfo.topics:type_name -> fastqueue.fsm.QueueTopics
+	97,  // 120: fastqueue.fsm.admin.QueueInfo.subscribers:type_name -> fastqueue.fsm.admin.Subscriber
+	96,  // 121: fastqueue.fsm.admin.QueueInfo.blocked_by:type_name -> fastqueue.fsm.admin.Blocker
+	135, // 122: fastqueue.fsm.admin.QueueInfo.pause:type_name -> fastqueue.fsm.JobPause
+	95,  // 123: fastqueue.fsm.admin.QueueInfo.hung:type_name -> fastqueue.fsm.admin.HungJobs
+	93,  // 124: fastqueue.fsm.admin.QueueInfo.limiter:type_name -> fastqueue.fsm.admin.LimiterInfo
+	94,  // 125: fastqueue.fsm.admin.LimiterInfo.members:type_name -> fastqueue.fsm.admin.LimiterMember
+	0,   // 126: fastqueue.fsm.admin.Task.status:type_name -> fastqueue.fsm.admin.TaskStatus
+	35,  // 127: fastqueue.fsm.admin.Task.create:type_name -> fastqueue.fsm.admin.CreateTask
+	145, // 128: fastqueue.fsm.admin.Task.recent:type_name -> fastqueue.fsm.Burst
+	132, // 129: fastqueue.fsm.admin.Task.error:type_name -> fastqueue.fsm.Error
+	132, // 130: fastqueue.fsm.admin.Task.cannot_move_steps:type_name -> fastqueue.fsm.Error
+	146, // 131: fastqueue.fsm.admin.Task.warning:type_name -> fastqueue.fsm.Warning
+	120, // 132: fastqueue.fsm.admin.Task.can:type_name -> fastqueue.fsm.Right
+	120, // 133: fastqueue.fsm.admin.User.can:type_name -> fastqueue.fsm.Right
+	111, // 134: fastqueue.fsm.admin.User.logins:type_name -> fastqueue.fsm.admin.TokenFamily
+	120, // 135: fastqueue.fsm.admin.APIKey.can:type_name -> fastqueue.fsm.Right
+	107, // 136: fastqueue.fsm.admin.Issuer.rules:type_name -> fastqueue.fsm.admin.IssuerRule
+	123, // 137: fastqueue.fsm.admin.IssuerRule.claims:type_name -> fastqueue.fsm.Tag
+	120, // 138: fastqueue.fsm.admin.IssuerRule.can:type_name -> fastqueue.fsm.Right
+	106, // 139: fastqueue.fsm.admin.IssuerList.issuers:type_name -> fastqueue.fsm.admin.Issuer
+	112, // 140: fastqueue.fsm.admin.TokenFamily.recent:type_name -> fastqueue.fsm.admin.Rotation
+	118, // 141: fastqueue.fsm.admin.QuotaList.quotas:type_name -> fastqueue.fsm.admin.QuotaInfo
+	142, // [142:142] is the sub-list for method output_type
+	142, // [142:142] is the sub-list for method input_type
+	142, // [142:142] is the sub-list for extension type_name
+	142, // [142:142] is the sub-list for extension extendee
+	0,   // [0:142] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_admin_proto_init() }
@@ -10572,8 +10657,8 @@ func file_fsm_fsmpb_admin_proto_init() {
 		(*Query_SearchJobs)(nil),
 	}
 	file_fsm_fsmpb_admin_proto_msgTypes[67].OneofWrappers = []any{}
-	file_fsm_fsmpb_admin_proto_msgTypes[73].OneofWrappers = []any{}
-	file_fsm_fsmpb_admin_proto_msgTypes[75].OneofWrappers = []any{
+	file_fsm_fsmpb_admin_proto_msgTypes[74].OneofWrappers = []any{}
+	file_fsm_fsmpb_admin_proto_msgTypes[76].OneofWrappers = []any{
 		(*QueryResult_User)(nil),
 		(*QueryResult_Queues)(nil),
 		(*QueryResult_Keys)(nil),
@@ -10598,16 +10683,16 @@ func file_fsm_fsmpb_admin_proto_init() {
 		(*QueryResult_Losses)(nil),
 		(*QueryResult_Search)(nil),
 	}
-	file_fsm_fsmpb_admin_proto_msgTypes[90].OneofWrappers = []any{}
-	file_fsm_fsmpb_admin_proto_msgTypes[104].OneofWrappers = []any{}
-	file_fsm_fsmpb_admin_proto_msgTypes[113].OneofWrappers = []any{}
+	file_fsm_fsmpb_admin_proto_msgTypes[91].OneofWrappers = []any{}
+	file_fsm_fsmpb_admin_proto_msgTypes[105].OneofWrappers = []any{}
+	file_fsm_fsmpb_admin_proto_msgTypes[114].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_fsmpb_admin_proto_rawDesc), len(file_fsm_fsmpb_admin_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   118,
+			NumMessages:   119,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

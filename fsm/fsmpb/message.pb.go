@@ -973,6 +973,7 @@ type DeleteMessage struct {
 	UnreadSignals  []uint32               `protobuf:"varint,7,rep,packed,name=unread_signals,json=unreadSignals,proto3" json:"unread_signals,omitempty"` // positions from 1, for a successor (fsm/step_successor.go)
 	AllRead        bool                   `protobuf:"varint,8,opt,name=all_read,json=allRead,proto3" json:"all_read,omitempty"`                          // the worker has reported an empty unread_signals
 	Cancel         *Cancel                `protobuf:"bytes,9,opt,name=cancel,proto3" json:"cancel,omitempty"`                                            // for IDs and keys
+	Erase          bool                   `protobuf:"varint,21,opt,name=erase,proto3" json:"erase,omitempty"`                                            // with IDs and no other option. See fsm/erasure.go
 	Output         *Output                `protobuf:"bytes,20,opt,name=output,proto3" json:"output,omitempty"`                                           // of the only receipt
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -1069,6 +1070,13 @@ func (x *DeleteMessage) GetCancel() *Cancel {
 		return x.Cancel
 	}
 	return nil
+}
+
+func (x *DeleteMessage) GetErase() bool {
+	if x != nil {
+		return x.Erase
+	}
+	return false
 }
 
 func (x *DeleteMessage) GetOutput() *Output {
@@ -6096,7 +6104,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x05tries\x18\t \x01(\bR\x05tries\x12\x1c\n" +
 	"\trollbacks\x18\n" +
 	" \x01(\bR\trollbacksB\x17\n" +
-	"\x15_visibility_timeout_s\"\xaf\x03\n" +
+	"\x15_visibility_timeout_s\"\xcb\x03\n" +
 	"\rDeleteMessage\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x122\n" +
 	"\breceipts\x18\x02 \x03(\v2\x16.fastqueue.fsm.ReceiptR\breceipts\x120\n" +
@@ -6106,7 +6114,8 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\boverflow\x18\x06 \x01(\bR\boverflow\x12%\n" +
 	"\x0eunread_signals\x18\a \x03(\rR\runreadSignals\x12\x19\n" +
 	"\ball_read\x18\b \x01(\bR\aallRead\x12-\n" +
-	"\x06cancel\x18\t \x01(\v2\x15.fastqueue.fsm.CancelR\x06cancel\x123\n" +
+	"\x06cancel\x18\t \x01(\v2\x15.fastqueue.fsm.CancelR\x06cancel\x12\x1a\n" +
+	"\x05erase\x18\x15 \x01(\bB\x04\x88\xb5\x18\aR\x05erase\x123\n" +
 	"\x06output\x18\x14 \x01(\v2\x15.fastqueue.fsm.OutputB\x04\x88\xb5\x18\aR\x06output\"c\n" +
 	"\x10ChangeVisibility\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x129\n" +

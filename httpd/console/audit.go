@@ -20,6 +20,7 @@ var auditWords = map[string]string{
 	"pause_queue": "paused the queue", "resume_queue": "resumed the queue", "pause_schedule": "paused a schedule", "resume_schedule": "resumed a schedule",
 	"pause_task": "paused a task", "resume_task": "resumed a task", "stop_message": "stopped a job",
 	"delete_messages": "deleted messages", "return_messages": "returned messages",
+	"erase": "began an erasure", "erase_jobs": "erased jobs",
 	"delete_by_filter": "deleted messages by a filter", "return_by_filter": "returned messages by a filter",
 	"stop_by_filter": "stopped jobs by a filter", "rerun_by_filter": "reran finished jobs by a filter",
 	"edit_messages": "retried jobs with another body", "rerun_messages": "reran finished jobs",

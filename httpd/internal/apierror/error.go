@@ -258,6 +258,7 @@ var Explanations = map[string]explanation{
 	fsm.CodeCompensationsHeld: {http.StatusConflict, "The job holds compensations or is in its commit. Nothing was changed. " +
 		"Stop it to roll it back, or cancel it with force to drop its compensations."},
 	fsm.CodeIsCompensation: {http.StatusConflict, "The job is a compensation, such as a refund, which a stop could cancel. Let it finish, or use force."},
+	fsm.CodeServesSaga:     {http.StatusConflict, "The job works for a workflow with compensations or a commit. Let it finish, or stop that workflow."},
 	fsm.CodeJobCommitted:   {http.StatusConflict, "The job is a compensation whose job has committed. To undo its step anyway, use force. Otherwise delete it."},
 	fsm.CodeStillCommits: {http.StatusConflict, `The commit "{name}" can still take effect, because the job is not dead. Nothing was changed. ` +
 		"Wait for the job's end, or make it dead first. Then make sure that the commit had no effect."},
