@@ -2,6 +2,7 @@
 
 import { checkStepName, checkSwitch, checkText } from "./check.js";
 import { invalid } from "./errors.js";
+import type { TestSend } from "./test-send.js";
 import { Codec } from "./values/codec.js";
 import type { Stored } from "./values/types.js";
 
@@ -34,13 +35,13 @@ export function stopAction(reason: string, beforeCommit: boolean | undefined): A
 /** @internal */
 export const cancelAction: Action = { Action: "cancel", body: "" };
 
-/** A signal, stop or cancel during a recording. */
+/** A signal, stop, cancel or change of a customer schedule during a recording. */
 export interface RecordedAction {
   queue: string;
-  action: "signal" | "stop" | "cancel";
+  action: "signal" | "stop" | "cancel" | "schedule" | "unschedule";
   /** The key of the handle. */
   key?: string;
-  /** The ID of the handle, if a recorded send has returned it. */
+  /** The ID of a schedule, or of a handle that a recorded send has returned. */
   id?: string;
   /** The name of a signal. */
   name?: string;
@@ -50,6 +51,10 @@ export interface RecordedAction {
   reason?: string;
   /** The stop has the option `beforeCommit`. */
   beforeCommit?: true;
+  cron?: string;
+  timeZone?: string;
+  /** What a schedule would send. */
+  job?: TestSend;
 }
 
 /** @internal The recordings that run. */
@@ -63,6 +68,11 @@ export function recordAction(job: Pick<RecordedAction, "queue" | "key" | "id">, 
   if (action.Action === "signal" && action.body) recorded.value = JSON.parse(action.body);
   if (action.Action === "stop") recorded.reason = action.body;
   if (action.BeforeCommit) recorded.beforeCommit = true;
+  return addToRecordings(recorded);
+}
+
+/** @internal Returns false if no recording runs. */
+export function addToRecordings(recorded: RecordedAction): boolean {
   for (const actions of actionRecordings) actions.push(recorded);
-  return true;
+  return actionRecordings.size > 0;
 }

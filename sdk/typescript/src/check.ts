@@ -49,6 +49,12 @@ export function checkKey(key: string): string {
   return checkName("key", key, " It must have 1 to 128 bytes.");
 }
 
+/** Returns a key, group or ID as a string. */
+export function labelOf(what: string, value: unknown): string {
+  if ((typeof value === "string" && value) || typeof value === "bigint" || Number.isSafeInteger(value)) return String(value);
+  throw invalid(`${what} must be an integer or a string that is not empty, but is "${String(value)}".`);
+}
+
 export function checkIdempotencyKey(key: string): void {
   if (Buffer.byteLength(checkText("idempotencyKey", key)) > 128 || /^$|^ | $|\p{Cc}/u.test(key)) {
     throw invalid("idempotencyKey must have 1 to 128 bytes of printable text, without spaces at its ends.");

@@ -1,8 +1,10 @@
+import { type Erased, erase } from "./erasure.js";
+import type { JobFilter } from "./job-filter.js";
 import { JobSet } from "./job-set.js";
 import { Combiner } from "./net/combiner.js";
 import { Http } from "./net/http.js";
 import { type Connection, Queue, type QueueOptions } from "./queue.js";
-import { type FoundJob, find } from "./search.js";
+import { count, type FoundJob, find, type JobCounts, jobsWith } from "./search.js";
 import { type ClientOptions, readSettings } from "./settings.js";
 import type { Saved } from "./steps/step.js";
 import { rejectSilence } from "./warnings.js";
@@ -59,6 +61,29 @@ export class Client {
     } = {},
   ): Promise<FoundJob[]> {
     return find(this.#connection.http, key, options);
+  }
+
+  /** Yields the open and finished jobs that match, oldest first, from all queues with the `receive` permission. It reads as you iterate. */
+  jobs(filter: JobFilter = {}): AsyncGenerator<FoundJob, void> {
+    return jobsWith(this.#connection.http, filter);
+  }
+
+  /** Counts what `jobs` would yield, up to 10,000. */
+  count(filter: JobFilter = {}): Promise<JobCounts> {
+    return count(this.#connection.http, filter);
+  }
+
+  /**
+   * Deletes a customer's schedules, open jobs and finished jobs. It is safe to repeat.
+   * If anything must stay, such as a job with compensations, it deletes the rest and throws ErasureIncompleteError.
+   */
+  erase(selection: {
+    /** The group of the customer's jobs and schedules. */
+    group: string;
+    /** The beginning of the names of the queues. Default: all queues. */
+    prefix?: string;
+  }): Promise<Erased> {
+    return erase(this.#connection.http, selection);
   }
 
   /** Closes idle connections. Calls and workers go on. */

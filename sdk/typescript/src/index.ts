@@ -17,6 +17,8 @@ export type {
 export type { OutboxOptions } from "./app/outbox.js";
 export { BatchError } from "./batch.js";
 export { Client } from "./client.js";
+export type { CustomerSchedule, ScheduleFilter, ScheduleId, ScheduleOptions } from "./customer-schedule.js";
+export { type Erased, ErasureIncompleteError } from "./erasure.js";
 export {
   AuthError,
   ConflictError,
@@ -31,6 +33,7 @@ export {
   WaitTimeoutError,
 } from "./errors.js";
 export { type DurableJob, GiveUp, type Job, type JobFailure, RetryAfter, type RetryAfterOptions, type WorkflowJob } from "./job.js";
+export type { JobFilter } from "./job-filter.js";
 export { type CancelOptions, JobHandle, type JobState, type JobStatus, type OutputChunk, type OutputOptions } from "./job-handle.js";
 export { JobSet, type SetStatus } from "./job-set.js";
 export type { Lifespan } from "./lifespan.js";
@@ -43,7 +46,7 @@ export type { OutboxConnection, OutboxTransaction } from "./outbox-transaction.j
 export { Queue, type QueueOptions } from "./queue.js";
 export type { QueueDetails, Subscriber } from "./queue-details.js";
 export type { GivenSettings, QueueSettings, QueueUpdate } from "./queue-settings.js";
-export type { FoundJob } from "./search.js";
+export type { FoundJob, JobCounts } from "./search.js";
 export type { SetCounts } from "./set-members.js";
 export type { ClientOptions, Logger } from "./settings.js";
 export type {

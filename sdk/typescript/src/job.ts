@@ -41,6 +41,10 @@ export interface Job<In = unknown, Sent = In> extends Steps {
   /** Only the job that a set sends at its end has counts. */
   readonly setCounts: SetCounts | undefined;
   readonly sent: Date;
+  /** The time for which a schedule has sent the job. It stays the same if the job runs late or is retried. */
+  readonly planned?: Date | undefined;
+  /** The planned time in the schedule's zone, such as "2027-01-06T09:00:00+09:00". Its first ten characters are the customer's day. */
+  readonly plannedLocal?: string | undefined;
   /**
    * Aborts if the job is cancelled, loses its lease, or reaches its time limit or the end of the drain time.
    * In an `interruptible` queue, it also aborts at a stop or a replacement, with the code job_stopped. The job then

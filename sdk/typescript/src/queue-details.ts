@@ -21,6 +21,8 @@ export interface QueueDetails extends Required<QueueSettings> {
   waiting?: number;
   dead: number;
   finished: number;
+  /** The schedules from `scheduleFor`. */
+  schedules?: number;
   oldestMessageAge: number;
   /** The size of all jobs, as a quota counts it. */
   bytes?: number;

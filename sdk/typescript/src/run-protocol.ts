@@ -16,6 +16,7 @@ export interface Pushed {
   Attributes?: Record<string, string | { StringValue?: string; BinaryValue?: string }>;
   SystemAttributes: Record<string, string | undefined>;
   Topic?: string;
+  Planned?: string;
   Compensates?: WireCompensated;
   Confirm?: boolean;
   Alone?: boolean;

@@ -45,6 +45,8 @@ export interface TestRunOptions<In = unknown, Out = unknown, Sent = In, Returned
   diedIn?: string | undefined;
   /** The value of `job.topic`. Default: none. */
   topic?: string | undefined;
+  /** The value of `job.planned`. A string with an offset, such as "2027-01-06T09:00:00+09:00", is also `plannedLocal`. Default: none. */
+  planned?: Date | string | undefined;
   /** The value of `job.compensates`, such as that of a compensation from another run. Default: none. */
   compensates?: Partial<Compensated> | undefined;
   /** The value of `job.attributes`. Default: none. */
@@ -112,6 +114,7 @@ const optionNames = [
   "failures",
   "diedIn",
   "topic",
+  "planned",
   "compensates",
   "attributes",
   "group",
@@ -281,6 +284,7 @@ function messageOf(Body: string, options: Omit<TestRunOptions, "queue">): Pushed
     Body,
     Attributes: options.attributes,
     Topic: options.topic,
+    Planned: options.planned === undefined ? undefined : plannedText(options.planned),
     Compensates: options.compensates && toWire(options.compensates),
     Confirm: options.lastAttempt,
     MaxAttempts: options.lastAttempt ? 1 : 0,
@@ -297,6 +301,12 @@ function messageOf(Body: string, options: Omit<TestRunOptions, "queue">): Pushed
       DeadLetterQueueSource: options.diedIn,
     },
   };
+}
+
+function plannedText(planned: Date | string): string {
+  const text = String(planned instanceof Date ? planned.toJSON() : planned).replace(".000Z", "Z");
+  if (/^\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:\d\d)$/.test(text) && !Number.isNaN(Date.parse(text))) return text;
+  throw invalid('planned must be a valid Date, or a string with an offset, such as "2027-01-06T09:00:00+09:00".');
 }
 
 function toWire(given: Partial<Compensated>): WireCompensated {

@@ -59,3 +59,17 @@ test("a rollback cannot overtake a row", async ({ expect }) => {
   await expect(slow.sendToOutbox({ query }, 1)).rejects.toThrow("synchronous schema");
   expect(query.mock.calls.map(([text]) => text.split(" ")[0])).toEqual(["INSERT", "INSERT", "ROLLBACK"]);
 });
+
+test("a recording has the changes of customer schedules, which need no node", async ({ expect }) => {
+  const sent = await recording(async () => {
+    await index.scheduleFor(17, "0 9 * * *", doc, { timeZone: "Asia/Tokyo" });
+    await expect(index.scheduleFor(17, "0 9 * * *", { id: 1 })).rejects.toThrow("schema");
+    await index.unscheduleFor(17);
+  });
+  const job = { queue: "a.index", data: doc, key: "1", group: "acme", ifExists: "replace", delay: 5 };
+  expect(sent).toEqual([]);
+  expect(sent.actions).toEqual([
+    { queue: "a.index", action: "schedule", id: "17", cron: "0 9 * * *", timeZone: "Asia/Tokyo", job },
+    { queue: "a.index", action: "unschedule", id: "17" },
+  ]);
+});

@@ -124,3 +124,8 @@ app.job("guest", { limitedBy: "apis.openai" }, () => {});
 app.job("wrong", { limitedBy: label }, () => {});
 // @ts-expect-error: a limiter has only limits and tags
 app.limiter("other", { maxAttempts: 2 });
+
+await label.scheduleFor(17, "0 9 * * *", { id: 17 }, { timeZone: "Asia/Tokyo" });
+// @ts-expect-error: a schedule has the payload of its job type
+await label.scheduleFor(17, "0 9 * * *", "17");
+for await (const schedule of label.schedules({ id: 17 })) schedule.data.id satisfies number;

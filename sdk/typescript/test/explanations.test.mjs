@@ -23,7 +23,7 @@ test("each option has a meaning and a default in the declarations", ({ expect })
     optionsIn(ts.createSourceFile(name, read(`${name}.d.ts`), ts.ScriptTarget.Latest, true)),
   );
   const nameOf = (option) => `${option.getSourceFile().fileName}: ${option.name.text}`;
-  expect(options.map(nameOf)).toEqual(expect.arrayContaining(["queue-settings: fifo", "queue: timeZone", "testing: program"]));
+  expect(options.map(nameOf)).toEqual(expect.arrayContaining(["queue-settings: fifo", "queue: existOk", "testing: program"]));
 
   const isExplained = (option) => (option.questionToken ? /\.\s+Default: / : /\w/).test(option.jsDoc?.[0].comment ?? "");
   expect(options.filter((option) => !isExplained(option)).map(nameOf)).toEqual([]);

@@ -111,4 +111,5 @@ test("jobs yields the ended members", async (t) => {
   t.expect(await read()).toMatchObject([151, { 0: { state: "dead" }, 2: { result: 0.5 }, kept: { queue: other.name } }]);
   const typed = client.queue(queue.name, { result: z.number().transform(String) });
   t.expect(await read(typed)).toMatchObject([150, { 0: { result: undefined }, 2: { result: "0.5" } }]);
+  t.expect((await failure(read(client.queue(`${queue.name}-gone`)))).code).toBe("queue_not_found");
 });

@@ -17,6 +17,7 @@ const kinds: [options: string, expected: string, fits: (value: unknown) => boole
   ["cron timeZone", "a string", isText],
   ["ifExists", "once, ignore, replace, update or signal", (value) => /^(once|ignore|replace|update|signal)$/.test(`${value}`)],
   ["on only", "an array of declarations or names", (value) => Array.isArray(value) && value.every(isNamed)],
+  ["labels", "an array of attribute names", (value) => Array.isArray(value) && value.every(isText)],
   ["onDead", "a job from app.job or app.remote", (value) => ["job", "remote"].includes(Object(value).kind)],
   [
     "limitedBy",

@@ -1,11 +1,21 @@
+import { addToRecordings } from "../actions.js";
+import { labelOf } from "../check.js";
 import type { Client } from "../client.js";
+import {
+  type CustomerSchedule,
+  checkSchedule,
+  checkScheduleId,
+  type ScheduleFilter,
+  type ScheduleId,
+  type ScheduleOptions,
+} from "../customer-schedule.js";
 import type { BatchHandler } from "../engine/batch-call.js";
 import type { BatchPlan } from "../engine/protocol.js";
 import type { QueueParts } from "../engine/work.js";
 import { hasCode, invalid } from "../errors.js";
 import type { JobHandle } from "../job-handle.js";
 import type { SharedLifespan } from "../lifespan.js";
-import { checkMessage, checkSharedKey, encodeEntry, type Message, type SendOptions } from "../message.js";
+import { checkMessage, checkSharedKey, encodeEntry, type Message, type SendOptions, toEntry } from "../message.js";
 import { isDryRun } from "../net/dry-run.js";
 import { prepareRow } from "../outbox-table.js";
 import type { OutboxTransaction } from "../outbox-transaction.js";
@@ -13,6 +23,7 @@ import { origin, toOutgoing } from "../outgoing.js";
 import type { Queue } from "../queue.js";
 import type { QueueSettings } from "../queue-settings.js";
 import type { ReturnFields } from "../run-protocol.js";
+import { describeSent } from "../test-send.js";
 import { Trace } from "../trace.js";
 import { Codec } from "../values/codec.js";
 import type { Schema } from "../values/schema.js";
@@ -90,7 +101,7 @@ export class Declared<In = unknown, Out = unknown, Sent = In> {
   async send(data: Sent, options: SendOptions = {}): Promise<JobHandle<Out>> {
     if (recordings.size > 0) return record(await toOutgoing(this, data, options));
     const all = this.optionsFor(data, options);
-    return await this.#sendWith((queue) => queue.send((data ?? null) as Sent, all));
+    return await this.sendWith((queue) => queue.send((data ?? null) as Sent, all));
   }
 
   /** Like `send` for any number of jobs. If only some are stored, it throws BatchError. */
@@ -99,7 +110,7 @@ export class Declared<In = unknown, Out = unknown, Sent = In> {
       const { data = null as Sent, ...own } = checkMessage(message);
       return { data, ...this.optionsFor(data, { ...options, ...own }) };
     });
-    if (recordings.size === 0) return await this.#sendWith((queue) => queue.sendMany(all, options));
+    if (recordings.size === 0) return await this.sendWith((queue) => queue.sendMany(all, options));
     const entries = await Promise.all(all.map(({ data, ...own }) => toOutgoing(this, data, own)));
     checkSharedKey(entries, options?.key);
     return entries.map(record<Out>);
@@ -183,7 +194,8 @@ export class Declared<In = unknown, Out = unknown, Sent = In> {
     }
   }
 
-  async #sendWith<T>(send: (queue: Queue<In, Out, Sent>) => Promise<T>): Promise<T> {
+  /** @internal Makes a write after it has created the App's queues, if they are missing. */
+  async sendWith<T>(send: (queue: Queue<In, Out, Sent>) => Promise<T>): Promise<T> {
     const ready = this.kind === "remote" ? undefined : this.owner.whenReady(this.name);
     if (ready) await ready;
     try {
@@ -204,15 +216,34 @@ export class AppJob<In = unknown, Out = unknown, Sent = In> extends Declared<In,
   job(key: string | number | bigint): KeyHandle<Out> {
     return handleOfKey<Out>(this, labelOf("The key", key));
   }
+
+  /**
+   * Creates or replaces the schedule of one customer, which sends `data` at the times of `cron` with the declared key and group.
+   * The job type needs `maxSchedules`. The payload and the attributes have up to 1 KiB.
+   */
+  async scheduleFor(id: ScheduleId, cron: string, data: Sent, options: ScheduleOptions = {}): Promise<void> {
+    const { send, ...schedule } = checkSchedule(id, cron, options);
+    // The key of the job type's own cron would let one customer's job suppress all others.
+    const all = this.options.cron ? send : this.optionsFor(data, send);
+    if (recordings.size === 0) return await this.sendWith((queue) => queue.scheduleFor(id, cron, data, { ...options, ...all }));
+    const job = { ...(await toEntry(this.payload, data, all)), [origin]: { target: this, options: all } };
+    addToRecordings({ queue: this.name, action: "schedule", ...schedule, job: describeSent(job) });
+  }
+
+  /** Deletes the schedule of one customer, and returns false if there was none. Jobs that it has sent stay. */
+  async unscheduleFor(id: ScheduleId): Promise<boolean> {
+    const action = { queue: this.name, action: "unschedule", id: checkScheduleId(id) } as const;
+    return addToRecordings(action) || (await this.sendWith((queue) => queue.unscheduleFor(id)));
+  }
+
+  /** Yields the schedules from `scheduleFor` in the order of their IDs. This needs the `receive` permission. */
+  schedules(filter: ScheduleFilter = {}): AsyncGenerator<CustomerSchedule<Sent>, void> {
+    return this.queue.schedules(filter);
+  }
 }
 
 /** A topic from `app.topic`. Each job that has it in `on` gets a copy of what you send. */
 export class AppTopic<In = unknown, Sent = In> extends Declared<In, never, Sent> {
   /** The option `payload`. */
   readonly schema = this.options.payload as Schema<Sent, In> | undefined;
-}
-
-function labelOf(what: string, value: unknown): string {
-  if ((typeof value === "string" && value) || typeof value === "bigint" || Number.isSafeInteger(value)) return String(value);
-  throw invalid(`${what} must be an integer or a string that is not empty, but is "${String(value)}".`);
 }

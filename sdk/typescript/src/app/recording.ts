@@ -14,7 +14,7 @@ export interface Recording extends Array<TestSend> {
   of<In, Out, Sent>(target: Declared<In, Out, Sent>): Kept<Sent>[];
 }
 
-/** The recorded signals, stops and cancels. */
+/** The recorded signals, stops and cancels, and the calls of `scheduleFor` and `unscheduleFor`. */
 export interface RecordedActions {
   /** The direct ones and those of `viaOutbox`, in their order. */
   readonly actions: RecordedAction[];

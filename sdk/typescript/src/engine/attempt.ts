@@ -156,6 +156,14 @@ export class Attempt implements Job {
     return new Date(Number(this.#message.SystemAttributes.SentTimestamp));
   }
 
+  get planned(): Date | undefined {
+    return this.plannedLocal ? new Date(this.plannedLocal) : undefined;
+  }
+
+  get plannedLocal(): string | undefined {
+    return this.#message.Planned;
+  }
+
   get signal(): AbortSignal {
     const ofStep = this.#flow?.currentStep?.timeout?.signal;
     if (ofStep) return ofStep;

@@ -1,0 +1,1 @@
+export default (job) => [job.planned?.getTime(), job.plannedLocal];
