@@ -61,6 +61,9 @@ type Cases struct {
 	Limiters LimiterCases
 	Builds   BuildCases
 
+	Searches  SearchCases
+	Customers CustomerScheduleCases
+
 	LostRaces int // an operator's action was refused, because a worker or another operator came first
 }
 
@@ -132,7 +135,8 @@ func (c Cases) counts(level uint32) []caseCount {
 		{"replayed stops (I38)", c.ReplayedStops},
 		{"actions that lost a race (I44)", c.LostRaces},
 	}
-	return slices.Concat(all, ofSteps, c.StepPurchases.counts("steps"), c.CallPurchases.counts("calls"), c.Builds.counts())
+	return slices.Concat(all, ofSteps, c.StepPurchases.counts("steps"), c.CallPurchases.counts("calls"), c.Builds.counts(),
+		c.Searches.counts(), c.Customers.counts())
 }
 
 // Missing returns the names of the cases of a cluster level that have not occurred.

@@ -103,6 +103,10 @@ const (
 
 	OutputWrong   Kind = "I45 line of output repeated, out of order or lost"
 	BuildsOverlap Kind = "I46 builds of one key overlap"
+
+	SearchWrong     Kind = "I47 search differs from the ledger"
+	CustomerTwice   Kind = "I48 planned time of a customer sent twice"
+	CustomerStarved Kind = "I48 customer starved"
 )
 
 // Finding is one violation of a guarantee.
@@ -161,6 +165,8 @@ func (h *History) Findings() (findings []Finding, undecided []string) {
 	c.checkJobPauses()
 	c.checkLimiters()
 	c.checkBuilds()
+	c.checkLedgers()
+	c.checkCustomerSchedules()
 	c.checkOperations()
 	h.cases = c.cases
 	return append(c.findings, h.seen...), c.undecided

@@ -54,6 +54,9 @@ type History struct {
 	builds       []*Build
 	buildOutputs []*BuildOutput
 
+	ledgers           []*Ledger
+	customerSchedules []*CustomerSchedules
+
 	publishes   map[string]*Publish // by body
 	subscribers []*Subscriber
 	temporaries []*Temporary

@@ -182,8 +182,8 @@ func TestCases(t *testing.T) {
 		want                            Cases
 		missing                         int
 	}{
-		"nothing was at stake": {0.5, 8, 15, 30, Cases{}, 59},
-		"one of each":          {5, 2, 2, 4, Cases{Named: 1, Replaced: 1, AtRate: 1, Passed: 1}, 55},
+		"nothing was at stake": {0.5, 8, 15, 30, Cases{}, 65},
+		"one of each":          {5, 2, 2, 4, Cases{Named: 1, Replaced: 1, AtRate: 1, Passed: 1}, 61},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newStory()

@@ -41,6 +41,8 @@
 //	purchases   charge with OnRollback and ship with Commit, in steps or calls that fail or are stopped
 //	inboxes     send with signal to jobs that read some messages, restart and end, or that die or are cancelled
 //	builds      replace and interrupt jobs that write lines, and follow their output
+//	labeled.*   send, finish, move and erase the jobs of orders, which are searched at the end; one queue has no index
+//	digests.*   replace customer schedules that send each minute, and finish their jobs; one queue is often full
 //	news        send to this topic: alone, in batches, repeatedly with a key, and as follow-up jobs of drafts
 //	listener-*  subscribe to news, receive, unsubscribe, and empty and delete the queue; some are temporary or often full
 //	temporary-* keep a temporary queue with receives, long polls, a lease or a stream without credit, or abandon it
@@ -56,7 +58,7 @@
 // Two of five workers use only HTTP, two send their single writes on a stream, and one lets the client choose. Subscribers get
 // pushed jobs from most of the shared queues.
 //
-// The queues flows, parts, shop-*, sagas, purchases, inboxes and builds are used only from history.StepsLevel.
+// The queues flows, parts, shop-*, sagas, purchases, inboxes, builds, labeled.* and digests.* are used only from history.StepsLevel.
 //
 // Several users share the work. Half of the clients retry until an election is over, and the others see every error.
 package load

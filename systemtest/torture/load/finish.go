@@ -33,6 +33,9 @@ func (l *Load) Finish(ctx context.Context) error {
 	for _, shared := range l.limiters {
 		others.Go(func() { shared.finish(ctx) })
 	}
+	for _, w := range l.customers {
+		others.Go(func() { w.finish(ctx) })
+	}
 	err := l.emptyQueues(ctx)
 	if err != nil {
 		cancel()

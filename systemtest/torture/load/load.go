@@ -94,6 +94,7 @@ type Load struct {
 	sagaOwner     sagaOwner
 	purchaseOwner purchaseOwner
 	shopOwners    []*shopOwner
+	customers     []customerWorker
 	repeatedCalls sync.Map // has the ID of each job that has run with a void call
 
 	topicCreated sync.Once
@@ -242,7 +243,7 @@ func (l *Load) workers() (all []*worker, err error) {
 	pipelines := []role{{min(l.o.Scenarios, 1), func(w *worker) func(context.Context) { return w.newPipeline().step }}}
 	pauses := []role{{4 * min(l.o.Scenarios, 1), func(w *worker) func(context.Context) { return w.pauseByJob }}}
 	races := []role{{4 * min(l.o.Scenarios, 1), func(w *worker) func(context.Context) { return w.fromStepsLevel(w.raceOperators) }}}
-	for _, r := range slices.Concat(roles, l.shopRoles(), l.sagaRoles(), pipelines, l.purchaseRoles(), pauses, l.limiterRoles(), races, l.buildRoles()) {
+	for _, r := range slices.Concat(roles, l.shopRoles(), l.sagaRoles(), pipelines, l.purchaseRoles(), pauses, l.limiterRoles(), races, l.buildRoles(), l.customerRoles()) {
 		for range r.n {
 			w := &worker{Load: l, number: len(all), random: rand.New(rand.NewPCG(l.o.Seed, uint64(len(all)+1)))}
 			if err := w.connect(); err != nil {

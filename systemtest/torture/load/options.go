@@ -29,7 +29,8 @@ type Options struct {
 	// Rates that of workers with a rate for each group.
 	Named, Replacers, Rates int
 	// Steps is the number of workers that run jobs with steps, and of those that send them. They wait for history.StepsLevel.
-	// With any, a fixed number of other workers send, run and retry orders, sagas, purchases, inboxes and builds.
+	// With any, a fixed number of other workers send, run and retry orders, sagas, purchases, inboxes and builds,
+	// and use labels and customer schedules.
 	Steps int
 	// Topics is the number of workers that send to a topic, of those whose queues subscribe to it, and of those that
 	// keep a temporary queue.

@@ -97,7 +97,7 @@ func (r *round) checkCases() {
 		return
 	}
 	if level := r.load.Level(); level < history.StepsLevel {
-		r.logf("I28 to I31, I35 to I38, I40 and I44 to I46 were not checked, because no step runs at level %d", level)
+		r.logf("I28 to I31, I35 to I38, I40 and I44 to I48 were not checked, because their features need a level above %d", level)
 	}
 	cases := r.load.History().Cases()
 	r.logf("checked %s", cases)
