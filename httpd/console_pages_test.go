@@ -181,7 +181,7 @@ func TestConsoleFollowsJobsToOtherQueues(t *testing.T) {
 	const key = `,"MessageDeduplicationId":"order-1"`
 	member := a.sendTo("ship", `,"Set":"s"`)
 	a.failNext("ship", "down")
-	a.openPage("/set?name=s").follow("Find its unfinished jobs").says("1 job of s", "in letters ready, died in ship")
+	a.openPage("/set?name=s").follow("Find its jobs").says("1 job of s", "in letters ready, died in ship")
 	a.shows(a.action("letters", "ReturnMessage", `"MessageId":%q,"Queue":"q"`, member), `{}`)
 	a.openPage("/queue/message?name=letters&id=" + member).says("The job has moved to q.")
 

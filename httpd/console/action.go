@@ -71,11 +71,15 @@ var actionKinds = map[string]actionKind{
 	"reset-password":  {"admin", resetPassword},
 	"change-password": {"", changePassword},
 	"delete-user":     {"admin", deleteUser},
+	"erase":           {"manage", eraseGroup},
 	"delete-issuer":   {"admin", deleteIssuer},
 	"add-node":        {"admin", addNode},
 	"transfer":        {"admin", transferLeadership},
 	"resume-cluster":  {"admin", resumeCluster},
 	"remove-node":     {"admin", removeNode},
+
+	"create-customer-schedule": {"send", createCustomerSchedule},
+	"delete-customer-schedule": {"send", deleteCustomerSchedule},
 }
 
 // action is a dialog or form with the requests that it sends when the user confirms it.
@@ -95,14 +99,15 @@ type action struct {
 	done     toast
 	warning  string       // of the node, about calls that have succeeded
 	next     string       // the page after it; empty: the same one
-	finished func(*reply) // may change done, next and Secret
+	finished func(*reply) // may change done, next and Secret, or set a Problem
 
 	Secret      string // is shown once
 	MoreSecrets []pair // below it, with their names
 	Problem     string
-	Request     string // ID of the request with the problem
-	Unsure      bool   // the outcome is unknown
-	Checking    bool   // the script sends the form again to find out the outcome
+	Details     []string // lines below the problem
+	Request     string   // ID of the request with the problem
+	Unsure      bool     // the outcome is unknown
+	Checking    bool     // the script sends the form again to find out the outcome
 }
 
 // field is an input of a dialog.
@@ -260,7 +265,7 @@ func (a *action) carryOut() bool {
 		}
 		return false
 	}
-	return true
+	return a.Problem == ""
 }
 
 // toast says what an action has done.

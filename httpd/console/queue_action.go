@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"slices"
@@ -87,6 +88,10 @@ func deleteQueue(a *action) error {
 		return err
 	}
 	a.Title, a.Button, a.Cancel = "Delete "+queue+" with "+messages+"?", "Delete "+queue, "Keep it"
+	if q := a.page.Find(queue); q != nil && q.Schedules > 0 {
+		a.Text += " It also deletes " + count(q.Schedules, "customer schedule") + "."
+		a.Confirm = cmp.Or(a.Confirm, queue)
+	}
 	a.sendsDestruction(http.MethodDelete, apiPath("queues", queue), "queue", "delete", queue)
 	a.done.Text, a.next = queue+" is deleted", link("/queues")
 	return nil

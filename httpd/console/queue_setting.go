@@ -26,6 +26,7 @@ var textSettings = map[string]func(*fsmpb.QueueSettings) string{
 	"dead_letter_queue": (*fsmpb.QueueSettings).GetDeadLetterQueue,
 	"on_dead":           (*fsmpb.QueueSettings).GetOnDead,
 	"limited_by":        (*fsmpb.QueueSettings).GetLimitedBy,
+	"labels":            func(s *fsmpb.QueueSettings) string { return strings.Join(s.GetLabels(), ",") },
 }
 
 func (s setting) isText() bool { return textSettings[s.Name] != nil }
@@ -76,6 +77,8 @@ func (p *page) settingsOfForm() []setting {
 func (s setting) forAPI() any {
 	parse := input.Whole
 	switch {
+	case s.Name == "labels":
+		return strings.Fields(strings.ReplaceAll(s.Value, ",", " "))
 	case s.isText():
 		return s.Value
 	case s.IsSwitch() && (s.Value == "true" || s.Value == "false"):
@@ -133,6 +136,8 @@ func (q *queue) effect(s setting) string {
 		return "Jobs that are dead already send no notice."
 	case s.Name == "on_dead" && q.PendingNotices > 0:
 		return plural(q.PendingNotices, "waiting notice is", "waiting notices are") + " deleted."
+	case s.Name == "labels" && s.Value != "":
+		return "The queue indexes its jobs in the background, and searches scan them until then."
 	case s.Name == "keep_finished":
 		return "Jobs that are finished already keep their time."
 	case s.Name == "max_finished" && n < q.Finished:
@@ -149,6 +154,9 @@ func updateQueue(a *action) error {
 	body, command := object{}, []string{"queue", "update", p.Queue.Name}
 	for _, s := range changed(p.settingsOfForm()) {
 		body[s.Name] = s.forAPI()
+		if names, isList := body[s.Name].([]string); isList {
+			s.Value = strings.Join(names, ",")
+		}
 		if flag := "--" + strings.ReplaceAll(s.Name, "_", "-"); s.IsSwitch() {
 			command = append(command, flag+"="+s.Value)
 		} else {

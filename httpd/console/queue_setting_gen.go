@@ -99,4 +99,8 @@ var settingRows = []setting{
 		Name: "on_dead", Label: "Notices of deaths",
 		Help: "This queue gets a new job for each death, and the dead job stays. Empty: none.",
 	},
+	{
+		Section: "Search", Name: "labels", Label: "Labels",
+		Help: "Up to four attributes to index, such as \"order, group\".",
+	},
 }

@@ -66,7 +66,7 @@ var templates = sync.OnceValue(func() *template.Template {
 		"link": link, "icon": icon, "number": number, "short": short, "rate": rate, "faint": faint, "count": count, "plural": plural,
 		"span": span, "share": share, "percent": percent, "list": list, "capital": capital, "clip": clip,
 		"pretty": pretty, "shortID": shortID, "offersRedo": offersRedo, "size": size,
-		"splitWorker": splitWorker, "milliseconds": milliseconds,
+		"splitWorker": splitWorker, "searchLink": searchLink, "milliseconds": milliseconds,
 		"offersStop": offersStop, "offersRollback": offersRollback,
 		"bytes": func(n any) string { return humanize.Bytes(uint64(toFloat(n))) },
 		"right": fsm.RightText, "hasPrefix": strings.HasPrefix, "hasSuffix": strings.HasSuffix, "words": strings.Fields, "upper": strings.ToUpper,

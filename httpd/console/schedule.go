@@ -129,16 +129,23 @@ func schedules(p *page) (any, error) {
 
 // askPlan adds the fields that say when and where a schedule sends.
 func (a *action) askPlan() (body object, flags []string) {
+	body, flags = a.askTimes()
+	queue := a.ask(field{Name: "queue", Label: "Queue"})
+	body["queue"] = queue
+	return body, append(flags, "--queue", queue)
+}
+
+// askTimes adds the fields that say when a schedule sends.
+func (a *action) askTimes() (body object, flags []string) {
 	expression := a.ask(field{Name: "cron", Label: "Cron", Value: "0 3 * * *", Hint: "Minute, hour, day, month and day of the week, or a name such as @daily."})
 	zone := a.ask(field{Name: "zone", Label: "Time zone", Value: a.page.Now.Location().String()})
-	queue := a.ask(field{Name: "queue", Label: "Queue"})
 	a.Text = "A schedule sends a message at planned times."
 	if expression, zone, err := cron.Normalize(expression, zone); err == nil {
 		if next, err := cron.Next(expression, zone, a.page.Now); err == nil {
 			a.Text = "The next message goes out in " + span(next.Sub(a.page.Now)) + " (" + a.page.When(next.UnixMilli()) + ")."
 		}
 	}
-	return object{"cron": expression, "time_zone": zone, "queue": queue}, []string{"--cron", expression, "--time-zone", zone, "--queue", queue}
+	return object{"cron": expression, "time_zone": zone}, []string{"--cron", expression, "--time-zone", zone}
 }
 
 // askKey adds the fields for the key of a schedule's message, and changes the message to what the user has entered.

@@ -2,14 +2,12 @@ package console
 
 import (
 	"bytes"
-	"cmp"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
-	"github.com/fastqueue/fastqueue/internal/groupsearch"
 )
 
 // result is a row of the search.
@@ -35,10 +33,11 @@ var pageRights = map[string]string{"send": "send", "access": "admin"}
 type searchPage struct {
 	Results []result
 	Notes   []string // what the search cannot find
+	Matches *matches // nil unless the text is a condition
 }
 
-// search finds jobs by their key, ID or group, queues and pages. Enter opens the first result, so jobs come first unless the text is
-// the whole name of a queue.
+// search finds jobs by their key, ID, group or attribute, queues and pages. Enter opens the first result, so jobs come first unless
+// the text is the whole name of a queue.
 func search(p *page) (any, error) {
 	text := strings.TrimSpace(p.Query.Get("q"))
 	jobs, err := p.findJobs(text)
@@ -49,8 +48,9 @@ func search(p *page) (any, error) {
 	for _, m := range first(pageRows, jobs) {
 		found = append(found, m.result())
 	}
-	if name, value := parseCondition(text); name == "group" || name == "set" {
-		return p.searchMembers(name, strings.TrimSpace(value), found) // a key can begin with "group:", too
+	if condition, words := p.searchCondition(); condition != "" {
+		d := &searchPage{Results: found} // a key can look like a condition, too
+		return d, p.searchMatches(d, condition, words)
 	} else if id, ok := strings.CutPrefix(text, "copies:"); ok {
 		return p.searchCopies(id, found)
 	}
@@ -77,8 +77,8 @@ func search(p *page) (any, error) {
 	if len(jobs) > 0 || len(named) == 0 {
 		d.Notes = p.limitsOfSearch(text, len(jobs))
 	}
-	if id := taskID.FindStringSubmatch(text); id != nil && len(d.Results) == 0 {
-		return d, p.addTasks(d, id[1]+id[2])
+	if taskID.MatchString(text) && len(d.Results) == 0 {
+		return d, p.searchMatches(d, "attribute:id="+text, "with this ID")
 	}
 	return d, nil
 }
@@ -105,7 +105,7 @@ func (p *page) limitsOfSearch(text string, jobs int) (notes []string) {
 		notes = append(notes, "More queues have such a job. These are the first "+number(pageRows)+".")
 	}
 	notes = append(notes, "A finished job is found only while it is kept. A key finds one job in each queue.",
-		"For the jobs of a group, type group:NAME. For a Celery task whose ID is no UUID, type id=ID.")
+		"For the jobs of a group, type group:NAME. For an attribute, type NAME=VALUE.")
 	keysOfGroups := p.queuesWith(func(q *queue) bool { return q.Settings.GetDeduplicatePerGroup() != 0 })
 	if len(keysOfGroups) > 0 && !strings.Contains(text, groupOfKey) {
 		notes = append(notes, "Keys in "+keysOfGroups[0].Name+" belong to groups. Search like this: order-4711 group:shop-17")
@@ -159,7 +159,7 @@ func (p *page) searchCopies(id string, rows []result) (*searchPage, error) {
 	number, _ := fsm.ParseMessageID(id)
 	one, err := p.locate(number)
 	if one == nil || one.Message.Topic == "" {
-		return &searchPage{rows, []string{"No copy of an event that you may see has this ID."}}, err
+		return &searchPage{Results: rows, Notes: []string{"No copy of an event that you may see has this ID."}}, err
 	}
 	subscribers := p.queuesWith(func(q *queue) bool { return slices.Contains(q.Settings.GetTopics(), one.Message.Topic) })
 	reach := uint64(min(len(subscribers)+spareCopies, pageRows))
@@ -170,86 +170,8 @@ func (p *page) searchCopies(id string, rows []result) (*searchPage, error) {
 			rows = append(rows, m.result())
 		}
 	}
-	return &searchPage{rows, []string{"A finished copy is found only while it is kept. The search covers up to 50 subscribers."}}, err
+	return &searchPage{Results: rows, Notes: []string{"A finished copy is found only while it is kept. The search covers up to 50 subscribers."}}, err
 }
 
-// scan is the result of a search that reads the messages of all queues, because it has no index.
-type scan struct {
-	jobs         []result
-	more         []result // links to the queues that may have more
-	isIncomplete bool
-}
-
-// scanQueues finds the unfinished jobs for one condition, in the included queues that the user may read.
-func (p *page) scanQueues(condition string, includes func(name string) bool) (*scan, error) {
-	f, err := filterOf([]string{condition}, p.Now)
-	if err != nil {
-		return nil, err
-	}
-	all, err := p.listQueues(true)
-	if err != nil {
-		return nil, err
-	}
-	var names []string
-	queues := map[string]*queue{}
-	for _, q := range all {
-		if q.Length() > 0 && p.Lacks("receive", q.Name) == "" && includes(q.Name) {
-			names, queues[q.Name] = append(names, q.Name), q
-		}
-	}
-	jobs, incomplete, err := groupsearch.Search(names, func(name string, limit int) (jobs []result, more bool, err error) {
-		some, next, err := queues[name].peek(f.query, nil, limit)
-		if fsm.HasCode(err, fsm.CodeQueueNotFound) {
-			return nil, false, nil
-		}
-		for _, m := range some {
-			m.PeekedMessage.Queue = name
-			row := m.result()
-			row.Kind = strings.TrimSuffix(m.StateName()+", "+clip(80, cmp.Or(m.Remark(), m.Reason().Kind)), ", ")
-			jobs = append(jobs, row)
-		}
-		return jobs, next != nil, err
-	})
-	found := &scan{jobs: jobs, isIncomplete: len(incomplete) > 0 || len(all) >= maxItems}
-	for _, name := range first(pageRows, incomplete) {
-		found.more = append(found.more, result{Icon: "filter", Text: name + " may have more", Link: queues[name].Link("", "q", condition)})
-	}
-	return found, err
-}
-
-// searchMembers adds to rows a summary, the queues that may have more, and the jobs of a group or set.
-func (p *page) searchMembers(kind, name string, rows []result) (*searchPage, error) {
-	found, err := p.scanQueues(kind+":"+name, func(string) bool { return true })
-	if err != nil {
-		return nil, err
-	}
-	summary := result{Icon: "search", Text: count(len(found.jobs), "job") + " of " + name, Link: p.With()}
-	if found.isIncomplete {
-		summary.Icon, summary.Text = "warn", "The search is incomplete: "+summary.Text
-	}
-	rows = slices.Concat(rows, []result{summary}, found.more, found.jobs)
-	const note = "The search leaves out finished jobs, and queues that you may not read."
-	return &searchPage{Results: rows, Notes: []string{note}}, nil
-}
-
-// taskID matches the texts for which the search reads messages. It runs while the user types.
-var taskID = regexp.MustCompile(`^(?:id=(.+)|([[:xdigit:]]{8}(?:-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12}))$`)
-
-// addTasks adds the Celery tasks with an ID, which is their attribute "id".
-func (p *page) addTasks(d *searchPage, id string) error {
-	found, err := p.scanQueues("attribute:id="+id, func(name string) bool {
-		return !strings.HasSuffix(name, "celery.results") && !strings.HasSuffix(name, "celery.chords")
-	})
-	if err != nil {
-		return err
-	}
-	d.Results = slices.Concat(found.jobs, found.more)
-	if len(found.jobs) > 0 {
-		d.Notes = nil // they say that nothing was found
-	}
-	if found.isIncomplete {
-		d.Notes = append(d.Notes, "The search for a Celery task is incomplete.")
-	}
-	d.Notes = append(d.Notes, "A Celery task is found while it waits, runs or is dead.")
-	return nil
-}
+// taskID matches the usual ID of a Celery task, which is its attribute "id".
+var taskID = regexp.MustCompile(`^[[:xdigit:]]{8}(-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12}$`)

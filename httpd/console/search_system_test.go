@@ -41,8 +41,8 @@ func customerAndLogs(b *browser) {
 
 	b.send("crm.mail", 50, m)
 	b.click("Tea & Co")
-	b.sees("The search is incomplete: 53 jobs")
-	b.click("crm.mail may have more", "More", "Purge")
+	b.sees("54 jobs of Tea & Co")
+	b.click("Next page", "51", "More", "Purge")
 	b.sees("Nobody can bring them back")
 	for _, button := range []string{"Purge", "Delete crm.bill"} {
 		b.open("/queue?name=crm.bill")
@@ -51,6 +51,34 @@ func customerAndLogs(b *browser) {
 	}
 	b.must(b.api.DeleteQueue(b.Context(), "crm.bill"))
 	b.must(b.api.DeleteQueue(b.Context(), "crm.mail"))
+}
+
+func TestSystemACustomerIsScheduledFoundAndErased(t *testing.T) {
+	b := startBrowser(t)
+	b.logIn("admin")
+	b.queue("digest", 0)
+	b.open("/queue/settings?name=digest")
+	b.fill("labels", "order, group", "max_schedules", "10")
+	b.click("Save 2 changes", "Schedules 0", "New schedule")
+	const evil = `"'><img/src=x/onerror=alert(1)>`
+	b.fill("id", evil, "group", "c17")
+	b.click("Create the schedule")
+	b.sees("1 customer schedule, of at most 10", "Every day at 03:00")
+	axe := b.axe()
+	b.examine(axe, "customer schedules")
+
+	order := map[string]client.Attribute{"order": client.StringAttribute(evil)}
+	b.send("digest", 2, client.Message{Body: "invoice", Group: "c17", Attributes: order})
+	b.open("/queue/message?name=digest&id=" + b.kill("digest", 1, "bounced"))
+	b.click(evil)
+	b.sees("2 jobs with order="+evil, "digest 0 1 0 1 0 0 0")
+	b.open("/search?q=group:c17")
+	b.sees("2 jobs of c17", "Schedule "+evil+" in digest")
+	b.examine(axe, "search")
+	b.click("Erase this group")
+	b.fill("typed", "erase")
+	b.click("Erase c17")
+	b.sees("Erased 2 jobs and 1 schedule", "0 jobs of c17")
 }
 
 func TestSystemCopiedTextFindsItsMessages(t *testing.T) {

@@ -1,75 +1,99 @@
 package console
 
 import (
-	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
-func TestAGroupSearchThatGivesUpSaysSo(t *testing.T) {
-	var asked []string
+// scanningPage has a cluster in which each query examines one number up to end, and finds the listed jobs.
+func scanningPage(end uint64, jobs map[uint64]bool) *page {
 	p := fakePage(func(q *fsmpb.Query) (*fsmpb.QueryResult, error) {
-		if q.GetFindJobs().GetKey() == "group:a" {
-			found := &fsmpb.FoundJobs{Jobs: []*fsmpb.PeekedMessage{{Number: 1, Queue: "keys"}}}
-			return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_Found{Found: found}}, nil
+		job := func(number uint64) []*fsmpb.PeekedMessage {
+			if !jobs[number] {
+				return nil
+			}
+			return []*fsmpb.PeekedMessage{{Number: number, Queue: "mail", Message: &fsmpb.Message{}}}
 		}
-		if q.GetListQueues() != nil {
-			all := []*fsmpb.QueueInfo{{Name: "hidden", Ready: 1}, {Name: "long", Delayed: 1e6}}
-			return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_Queues{Queues: &fsmpb.QueueList{Queues: all}}}, nil
+		if find := q.GetFindJobs(); find != nil {
+			return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_Found{Found: &fsmpb.FoundJobs{Jobs: job(find.Number)}}}, nil
 		}
-		asked = append(asked, q.GetPeekMessages().GetQueue())
-		return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_Peek{Peek: &fsmpb.PeekResult{Next: &fsmpb.PeekPosition{}}}}, nil
+		number := q.GetSearchJobs().After + 1
+		found := &fsmpb.SearchResult{Jobs: job(number), Next: number % end}
+		return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_Search{Search: found}}, nil
 	})
-	p.User = &fsmpb.Caller{Can: []*fsmpb.Right{{Verb: fsmpb.Verb_RECEIVE, Pattern: "long"}}}
-	p.Query.Set("q", "group:a")
-	d, err := search(p)
-	if err != nil || fmt.Sprint(asked) != "[long]" {
-		t.Errorf("asked %v, %v", asked, err)
-	}
-	wantTexts(t, fmt.Sprint(d), "Job 1 in keys", "The search is incomplete", "long may have more")
+	p.User = &fsmpb.Caller{Can: []*fsmpb.Right{{Verb: fsmpb.Verb_ADMIN}}}
+	return p
 }
 
-func TestSearchForACeleryTask(t *testing.T) {
-	const id = "0b5f1c1e-7d1a-4c57-9d0e-3f6a2b8c9d10"
-	var asked []string
-	p := fakePage(func(q *fsmpb.Query) (*fsmpb.QueryResult, error) {
-		if q.GetListQueues() != nil {
-			var all []*fsmpb.QueueInfo
-			for _, name := range []string{"hidden", "shop.celery.results", "shop.long", "shop.mail"} {
-				all = append(all, &fsmpb.QueueInfo{Name: name, Delayed: 1})
-			}
-			return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_Queues{Queues: &fsmpb.QueueList{Queues: all}}}, nil
-		}
-		peek, found := q.GetPeekMessages(), &fsmpb.PeekResult{}
-		if peek == nil {
-			return &fsmpb.QueryResult{}, nil
-		}
-		asked = append(asked, peek.Queue)
-		switch wanted := peek.Filter.Attributes[0]; {
-		case peek.Queue == "shop.long":
-			found.Next = &fsmpb.PeekPosition{}
-		case wanted.Name == "id" && wanted.GetStringValue() == id:
-			found.Messages = []*fsmpb.PeekedMessage{{Number: 7, Message: &fsmpb.Message{}}}
-		}
-		return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_Peek{Peek: found}}, nil
-	})
-	p.User = &fsmpb.Caller{Can: []*fsmpb.Right{{Verb: fsmpb.Verb_RECEIVE, Pattern: "shop.*"}}}
-	for _, c := range []struct{ text, asked, first string }{
-		{id, "[shop.long shop.mail]", "Job 7 in shop.mail"},
-		{"id=" + id, "[shop.long shop.mail]", "Job 7 in shop.mail"},
-		{"id=other", "[shop.long shop.mail]", "shop.long may have more"},
-		{"Workers", "[]", "Workers"},
+func TestALongScanContinuesAndKeepsItsJobs(t *testing.T) {
+	p := scanningPage(4*scanQueries, map[uint64]bool{scanQueries + 1: true, 4 * scanQueries: true})
+	address := link("/search", "q", "order=4711")
+	for _, want := range []string{
+		"Still searching for jobs with order=4711",
+		"Still searching, after 1 job with order=4711|Job 1f in mail",
+		"Still searching, after 1 job with order=4711|Job 1f in mail",
+		"2 jobs with order=4711|Job 1f in mail|Job 78 in mail",
 	} {
-		asked = nil
-		p.Query.Set("q", c.text)
+		p.Query = httptest.NewRequest("GET", address, nil).URL.Query()
 		d, err := search(p)
 		if err != nil {
 			t.Fatal(err)
 		}
-		rows := d.(*searchPage).Results
-		if fmt.Sprint(asked) != c.asked || len(rows) == 0 || rows[0].Text != c.first {
-			t.Errorf("%s: asked %v, and found %v", c.text, asked, rows)
+		var rows []string
+		for _, row := range d.(*searchPage).Results {
+			rows = append(rows, row.Text)
 		}
+		if got := strings.Join(rows, "|"); got != want {
+			t.Fatalf("%s shows %s, want %s", address, got, want)
+		}
+		address = d.(*searchPage).Matches.Continue
+	}
+	if address != "" {
+		t.Errorf("a complete search continues at %s", address)
+	}
+}
+
+// An erasure that stops on its way keeps its dialog, which continues at the cursor.
+func TestAnUnfinishedErasureNeverLooksComplete(t *testing.T) { synctest.Test(t, testUnfinishedErasure) }
+
+func testUnfinishedErasure(t *testing.T) {
+	requests := 0
+	api := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		time.Sleep(erasureTime / 3)
+		switch requests++; requests {
+		case 2:
+			http.Error(w, `{"detail":"There is no leader."}`, http.StatusServiceUnavailable)
+		case 3:
+			http.Error(w, `{"kept":[{"queue":"refunds","id":"7","reason":"It undoes a charge."}],"next":"n"}`, http.StatusOK)
+		case 6:
+			http.Error(w, `{"schedules":1}`, http.StatusOK)
+		default:
+			http.Error(w, `{"jobs":1,"next":"n"}`, http.StatusOK)
+		}
+	})
+	form := url.Values{"do": {"erase"}, "group": {"c17"}}
+	for i, want := range []string{
+		"There is no leader. The erasure is not finished.",
+		"So far, it has deleted 3 jobs and 0 schedules.",
+		"Erased 3 jobs and 1 schedule. It had to leave 1 item, including: refunds 7: It undoes a charge.",
+	} {
+		form.Set("confirmed", "yes")
+		form.Set("typed", "erase")
+		r := &Request{HTTP: httptest.NewRequest("POST", Path, nil), API: api}
+		p := &page{Request: r, ctx: t.Context(), response: &Response{}, Form: form}
+		next := p.act()
+		a := p.Action
+		shown := strings.Join(append([]string{a.Text, a.Problem}, a.Details...), " ")
+		if next != "" || !strings.Contains(shown, want) || (a.calls[0].body["after"] == "n") != (i > 0) {
+			t.Fatalf("confirmation %d sends %v, leads to %q, and shows: %s", i+1, a.calls[0].body, next, shown)
+		}
+		form = a.Hidden()
 	}
 }

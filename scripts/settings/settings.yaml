@@ -10,6 +10,7 @@ sections:
   - {title: Time, names: [delay, retention, wait_time, deduplication_window]}
   - {title: Finished jobs, names: [keep_finished, max_finished]}
   - {title: Dead letters, names: [dead_letter_queue, fresh_attempts, on_dead]}
+  - {title: Search, names: [labels]}
 
 settings:
   - name: max_length
@@ -397,3 +398,5 @@ settings:
     notes:
       go: In an update, an empty list that is not nil removes all labels.
     flag: up to four attributes to index for searches, separated by commas; group means the group
+    label: Labels
+    hint: Up to four attributes to index, such as "order, group".
