@@ -47,6 +47,9 @@ var (
 	descQueueUnheard   = queueDescs.add("queue_unheard_messages_total", "Published messages that found no subscriber. Topics only.", "queue")
 	descQueueMissed    = queueDescs.add("queue_missed_messages_total", "Messages that a subscriber could not take. A topic counts those of its temporary subscribers.", "queue")
 
+	descQueueDueSchedule = queueDescs.add("queue_oldest_due_schedule_age_seconds",
+		"Time for which the oldest due customer schedule has waited, or 0. Missing for a queue without customer schedules. _other shows the longest.", "queue")
+
 	descQueueRolledBack = queueDescs.add("queue_rolled_back_jobs_total", "Jobs that were cancelled by a rollback, which sends their compensations.", "queue")
 
 	descQueuePauseEnd     = queueDescs.add("queue_pause_end_timestamp_seconds", "End of the pause that a job has asked for, or 0. _other shows the latest.", "queue")
@@ -98,6 +101,7 @@ type queueSum struct {
 	blockedBy                *fsmpb.Blocker
 	pauseEndMs               int64
 	pausedGroups             uint64
+	firstScheduleMs          int64 // 0: none
 }
 
 func (s *queueSum) add(q *fsmpb.QueueInfo, longPolls int, clusterPaused bool) {
@@ -109,6 +113,9 @@ func (s *queueSum) add(q *fsmpb.QueueInfo, longPolls int, clusterPaused bool) {
 	s.heldBack += q.GetHeldBack()
 	s.pauseEndMs = max(s.pauseEndMs, q.GetPause().GetUntilMs())
 	s.pausedGroups += q.GetPausedGroups()
+	if ms := q.GetFirstScheduleMs(); ms != 0 {
+		s.firstScheduleMs = min(ms, cmp.Or(s.firstScheduleMs, ms))
+	}
 	s.ready += q.GetReady()
 	s.leased += q.GetLeased()
 	s.delayed += q.GetDelayed()
@@ -205,6 +212,9 @@ func (c *queueCollector) show(out chan<- prometheus.Metric, queue string, s queu
 	}
 	gauge(out, descQueueBytes, float64(s.openBytes), queue, "open")
 	gauge(out, descQueueBytes, float64(s.finishedBytes), queue, "finished")
+	if s.firstScheduleMs != 0 {
+		gauge(out, descQueueDueSchedule, secondsSince(s.firstScheduleMs, c.config.Wall()), queue)
+	}
 	if s.hasNotices {
 		gauge(out, descQueuePendingNotices, float64(s.pendingNotices), queue)
 	}

@@ -73,7 +73,8 @@ func TestFIFOSchedulesTakeTurnsInOrder(t *testing.T) {
 		settings.MaxLength, settings.Fifo = schedules/2, 1
 		c.propose(0, create)
 		for i := range schedules {
-			message := &fsmpb.NewMessage{Content: fmt.Append(nil, i), Group: "g"}
+			message := numbered(i)
+			message.Group = "g"
 			s := &fsmpb.Schedule{
 				Name: fmt.Sprint(i), Cron: "* * * * *", TimeZone: "UTC", Queue: "q", NextMs: nextMinute().UnixMilli(), Message: message,
 			}
@@ -102,7 +103,7 @@ func (c *virtualCluster) sentInNextMinute() (bodies []string) {
 		c.nodes[c.leader()].FSM().FillMessages(received)
 		deletion := &fsmpb.DeleteMessage{Queue: "q"}
 		for _, d := range received.Deliveries {
-			bodies = append(bodies, string(d.Message.Content))
+			bodies = append(bodies, c.contentOf(d).Body)
 			receipt := &fsmpb.Receipt{Queue: received.Queue, Number: d.Number, Delivery: d.Delivery}
 			deletion.Receipts = append(deletion.Receipts, receipt)
 		}

@@ -66,10 +66,25 @@ func TestSchedulesWhileIdleAndAfterAnOutage(t *testing.T) {
 
 func nextMinute() time.Time { return time.Now().Truncate(time.Minute).Add(time.Minute) }
 
+// numbered returns a message whose body is a number.
+func numbered(i int) *fsmpb.NewMessage {
+	content, _ := (&fsmpb.Content{Body: fmt.Sprint(i)}).MarshalVT()
+	return &fsmpb.NewMessage{Content: content}
+}
+
+func (c *virtualCluster) contentOf(d *fsmpb.Delivery) *fsmpb.Content {
+	c.t.Helper()
+	content := &fsmpb.Content{}
+	if err := content.UnmarshalVT(d.Message.Content); err != nil {
+		c.t.Fatal(err)
+	}
+	return content
+}
+
 func (c *virtualCluster) schedule(i int, cron string, first time.Time) {
 	c.t.Helper()
 	c.propose(0, &fsmpb.Command{Op: &fsmpb.Command_CreateSchedule{CreateSchedule: &fsmpb.CreateSchedule{Schedule: &fsmpb.Schedule{
-		Name: fmt.Sprint(i), Cron: cron, TimeZone: "UTC", Queue: "q", NextMs: first.UnixMilli(), Message: &fsmpb.NewMessage{Content: fmt.Append(nil, i)},
+		Name: fmt.Sprint(i), Cron: cron, TimeZone: "UTC", Queue: "q", NextMs: first.UnixMilli(), Message: numbered(i),
 	}}}})
 }
 
@@ -81,7 +96,7 @@ func (c *virtualCluster) wantFired(schedules, times int) {
 	c.nodes[c.leader()].FSM().FillMessages(received)
 	deletion := &fsmpb.DeleteMessage{Queue: "q"}
 	for _, d := range received.Deliveries {
-		sent[string(d.Message.Content)]++
+		sent[c.contentOf(d).Body]++
 		deletion.Receipts = append(deletion.Receipts, &fsmpb.Receipt{Queue: received.Queue, Number: d.Number, Delivery: d.Delivery})
 	}
 	c.propose(0, &fsmpb.Command{Op: &fsmpb.Command_DeleteMessage{DeleteMessage: deletion}})

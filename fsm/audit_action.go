@@ -17,6 +17,7 @@ func auditAction(c *fsmpb.Command) *fsmpb.AuditRecord {
 	case *fsmpb.Command_SendMessage, *fsmpb.Command_ChangeVisibility, *fsmpb.Command_StepTask, *fsmpb.Command_RecordKeyUse,
 		*fsmpb.Command_RegisterSession, *fsmpb.Command_Login, *fsmpb.Command_RefreshToken, *fsmpb.Command_Logout,
 		*fsmpb.Command_ChangePassword, *fsmpb.Command_MergedSends, *fsmpb.Command_Merged, *fsmpb.Command_CreateSet, *fsmpb.Command_SealSet,
+		*fsmpb.Command_PutCustomerSchedule, *fsmpb.Command_DeleteCustomerSchedules, *fsmpb.Command_FireCustomerSchedules,
 		*fsmpb.Command_DeleteIdleQueue:
 		return nil
 	case *fsmpb.Command_SignalMessage:

@@ -13,6 +13,7 @@ import (
 // normalWork lists the commands without a record in the audit trail. A few of them have one if they name messages by ID or
 // cancel them, or if an admin sends them.
 var normalWork = []protoreflect.Name{
+	"put_customer_schedule", "delete_customer_schedules", "fire_customer_schedules",
 	"tick", "register_session", "register_user", "login", "refresh_token", "change_password", "logout", "record_key_use",
 	"step_task", "send_message", "receive_message", "delete_message", "return_message", "change_visibility", "merged_sends", "merged",
 	"create_set", "seal_set", "delete_set", "signal_message", "delete_idle_queue",

@@ -136,7 +136,8 @@ const (
 	CodeTaskEnded          = "task_ended"
 	CodeScheduleExists     = "schedule_exists"
 	CodeScheduleNotFound   = "schedule_not_found"
-	CodeScheduleChanged    = "schedule_changed"         // only for the node, which reads the schedule again, or plans from the time in Count
+	CodeScheduleChanged    = "schedule_changed" // only for the node, which reads the schedule again, or plans from the time in Count
+	CodeHasSchedules       = "queue_in_use.schedules"
 	CodeScheduleNoQueue    = "queue_not_found.schedule" // of the message of a schedule
 	CodeNotKept            = "invalid.not_kept"         // nobody can wait for a job that leaves nothing behind
 	CodeSetExists          = "set_exists"

@@ -76,6 +76,9 @@ func hostileCommands() (commands [][]byte) {
 		{Principal: admin, Op: &fsmpb.Command_CreateSchedule{CreateSchedule: &fsmpb.CreateSchedule{Schedule: &fsmpb.Schedule{Name: "s", Queue: "q0"}}}},
 		{Principal: admin, Op: &fsmpb.Command_FireSchedule{FireSchedule: &fsmpb.FireSchedule{Name: "s"}}},
 		{Principal: admin, Op: &fsmpb.Command_UpdateSchedule{UpdateSchedule: &fsmpb.UpdateSchedule{}}},
+		{Principal: admin, Op: putCustomerSchedule("q0", &fsmpb.Schedule{Name: "ada", Message: &fsmpb.NewMessage{}, NextMs: 1 << 50}).Op},
+		{Principal: admin, Op: deleteCustomerSchedules("q0", "", "ada", "").Op},
+		fireCustomerSchedules(&fsmpb.Firing{Queue: 2, Ids: []string{"ada"}, DueMs: 1, PlannedMs: 1}, &fsmpb.Firing{}),
 		{Principal: admin, Op: &fsmpb.Command_DeleteMessage{DeleteMessage: &fsmpb.DeleteMessage{
 			Queue: "q0", Receipts: []*fsmpb.Receipt{{Number: 1}}, Send: []*fsmpb.QueuedMessage{{Queue: "q0"}}}}},
 		{Principal: admin, Op: &fsmpb.Command_CreateQueue{CreateQueue: &fsmpb.CreateQueue{Name: "odd", Settings: &fsmpb.QueueSettings{

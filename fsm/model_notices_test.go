@@ -24,6 +24,7 @@ func (m *model) cannotNotify(by *modelCaller, name, target string, fifo uint32) 
 func modelNotice(queue string, x *modelMessage, reason string) *fsmpb.NewMessage {
 	content := contentOf(x.content)
 	content.Compensates = nil
+	content.Planned = ""
 	values := map[string]string{"id": MessageID(x.number), "queue": queue, "error": cmp.Or(reason, "dead")}
 	for _, name := range sortedKeys(values) {
 		isOld := func(a *fsmpb.Attribute) bool { return a.Name == "fastqueue.dead."+name }

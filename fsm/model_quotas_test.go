@@ -33,7 +33,7 @@ func (m *model) usageOf(t *fsmpb.Quota) *fsmpb.QuotaInfo {
 	u := &fsmpb.QuotaInfo{Prefix: t.Prefix, MaxBytes: t.MaxBytes, MaxObjects: t.MaxObjects, Full: t.Full}
 	for name, q := range m.queues {
 		if m.quotaFor(name) == t {
-			u.OpenBytes += m.openBytes(q)
+			u.OpenBytes += m.openBytes(q) + q.scheduleBytes()
 			u.FinishedBytes += m.finishedBytes(q)
 			u.Objects++
 		}

@@ -102,6 +102,7 @@ func (c *comparison) logActions() map[string]func(*rapid.T) {
 		"prompt stops": c.stopCalls,
 		"poison":       c.expireLeases,
 		"cron":         c.blockSchedule,
+		"customers":    c.scheduleCustomers,
 		"late retry":   c.failCleanUp,
 		"repairs":      c.repairJobs,
 		"repairs 2":    c.repairJobs,
@@ -477,6 +478,7 @@ func (c *comparison) settle(t *rapid.T, i int) {
 	c.model.wantLeases(t, r.FSM, c.speaker.receipts)
 	c.model.wantTasks(t, r.FSM)
 	c.model.wantPlan(t, r.FSM)
+	c.model.wantFirings(t, r.FSM)
 	if got, want := contents(r.FSM), contents(c.replicas[0].FSM); got != want {
 		t.Fatalf("replicas %d and 0 differ: %s", i, firstDifference(got, want))
 	}

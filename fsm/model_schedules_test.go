@@ -47,7 +47,7 @@ func (m *model) scheduleCommand(by *modelCaller, c *fsmpb.Command) *fsmpb.Result
 		if err != nil {
 			return err
 		}
-		result := m.sendScheduled(by, r)
+		result := m.sendScheduled(by, r, op.FireSchedule.Planned)
 		if result.Error == nil && r.NextMs != 0 && r.Error != "" {
 			r.Error, r.DuplicateOf = "", m.duplicateOf(result)
 		}
@@ -112,7 +112,7 @@ func (m *model) fireSchedule(c *fsmpb.FireSchedule) *fsmpb.Result {
 	if r == nil || r.Paused || m.paused || r.NextMs != c.PlannedMs {
 		return &fsmpb.Result{}
 	}
-	result := m.sendScheduled(&modelCaller{isSchedule: true}, r)
+	result := m.sendScheduled(&modelCaller{isSchedule: true}, r, c.Planned)
 	if result.Error.GetCode() == "busy" {
 		return &fsmpb.Result{}
 	}
@@ -132,11 +132,13 @@ func (m *model) duplicateOf(r *fsmpb.Result) (number uint64) {
 	return number
 }
 
-func (m *model) sendScheduled(by *modelCaller, r *fsmpb.Schedule) *fsmpb.Result {
+func (m *model) sendScheduled(by *modelCaller, r *fsmpb.Schedule, planned string) *fsmpb.Result {
 	if m.queues[r.Queue] == nil || m.hasOtherOrigin(r.SelfRegistered, r.Queue) {
 		return coded(CodeQueueNotFound)
 	}
-	result := m.send(by, m.queues[r.Queue], []*fsmpb.NewMessage{r.Message}, nil)
+	n := proto.CloneOf(r.Message)
+	n.Content = append(n.Content, encode(&fsmpb.Content{Planned: planned})...)
+	result := m.send(by, m.queues[r.Queue], []*fsmpb.NewMessage{n}, nil)
 	err := result.GetSend().Error
 	for _, e := range result.GetSend().Exceptions {
 		err = e.Error
@@ -196,6 +198,9 @@ func (s *speaker) scheduleCommand(t *rapid.T, queue string) *fsmpb.Command {
 		c.Op = &fsmpb.Command_FireSchedule{FireSchedule: &fsmpb.FireSchedule{Name: name}}
 	default:
 		fire := &fsmpb.FireSchedule{Name: name, PlannedMs: known.NextMs, NextMs: s.now + int64(draw(t, "next", 1, 100))*1_000}
+		if s.model.level >= PlannedLevel {
+			fire.Planned = "at nine"
+		}
 		if draw(t, "unknown zone", 0, 9) == 0 {
 			fire.NextMs = 0
 		}

@@ -64,7 +64,7 @@ func (m *model) state() string {
 			members += t.openIn(q)
 		}
 		lines = append(lines, fmt.Sprintf(finishedCounters, q.id, len(q.finished), notes, q.toTrim, q.trimmed, members))
-		lines = slices.Concat(lines, q.jobLines(), q.rateLines(), q.flowLines(), q.topicLines(), q.limiterLines(), q.outputLines())
+		lines = slices.Concat(lines, q.jobLines(), q.rateLines(), q.flowLines(), q.topicLines(), q.limiterLines(), q.outputLines(), q.scheduleLines())
 		for _, n := range q.notices {
 			lines = append(lines, fmt.Sprintf(noticeOfQueue, q.id, encode(n)))
 		}
@@ -294,6 +294,10 @@ func (s *stored) add(key, value []byte) {
 		r := decoded(s.t, value, &fsmpb.Schedule{})
 		r.Error, _, _ = strings.Cut(r.Error, ".")
 		s.note("schedule %x", encode(r))
+	case store.CustomerScheduleKey(0, "")[0]:
+		r := decoded(s.t, value, &fsmpb.Schedule{})
+		r.Error, _, _ = strings.Cut(r.Error, ".")
+		s.note(scheduleOfCustomer, bigEndian(key[1:9]), encode(r))
 	case 'p':
 		s.note("member %s", key[1:])
 	case 'd':

@@ -72,6 +72,8 @@ type model struct {
 }
 
 type modelQueue struct {
+	schedules map[string]*fsmpb.Schedule // of customers, by ID
+
 	reserving []*modelQueue // those that have had a compensation with one of its keys
 
 	selfRegistered bool
@@ -474,7 +476,8 @@ func (m *model) showQueue(name string) *fsmpb.Result {
 		Ready: q.count("ready"), Leased: q.count("leased"), Delayed: q.count("delayed"), Dead: q.count("dead"),
 		Expired: q.switches.expired, Finished: uint64(len(q.finished)), Trimmed: q.trimmed, Waiting: q.waiting(),
 		Topics: unlessEmpty(q.topics), PendingNotices: uint64(len(q.notices)), DroppedNotices: q.droppedNotices,
-		OpenBytes: m.openBytes(q), FinishedBytes: m.finishedBytes(q), Stalled: q.stalledAbove != 0,
+		Schedules: uint64(len(q.schedules)), FirstScheduleMs: q.firstScheduleMS(),
+		OpenBytes: m.openBytes(q) + q.scheduleBytes(), FinishedBytes: m.finishedBytes(q), Stalled: q.stalledAbove != 0,
 		HeldBack: q.heldBack(), Resuming: resuming, RolledBack: q.rolledBack,
 		Pause: q.pause, PausedGroups: pausedGroups, PausedReady: pausedReady,
 	}}}

@@ -70,6 +70,9 @@ func (m *model) carryOut(c *fsmpb.Command) *fsmpb.Result {
 	if op := c.GetFireSchedule(); op.GetPlannedMs() != 0 { // by the leader
 		return m.fireSchedule(op)
 	}
+	if op := c.GetFireCustomerSchedules(); op != nil {
+		return m.fireCustomerSchedules(op)
+	}
 	if op := c.GetReturnMessage(); op != nil && c.Principal == nil {
 		return m.returnAll(nil, op)
 	}
@@ -106,6 +109,9 @@ func (m *model) carryOut(c *fsmpb.Command) *fsmpb.Result {
 	if result := m.scheduleCommand(by, c); result != nil {
 		return result
 	}
+	if result := m.customerCommand(by, c); result != nil {
+		return result
+	}
 	if result := m.setCommand(by, c); result != nil {
 		return result
 	}
@@ -136,6 +142,9 @@ func (m *model) queueCommand(by *modelCaller, c *fsmpb.Command) *fsmpb.Result {
 		if (op.DeleteQueue.IfEmpty || op.DeleteQueue.IfUnused) && q.count("ready")+q.count("leased")+q.count("delayed")+q.count("dead") > 0 ||
 			(op.DeleteQueue.IfEmpty || op.DeleteQueue.IfUnused) && len(q.notices) > 0 {
 			return &fsmpb.Result{Error: &fsmpb.Error{Code: CodeQueueNotEmpty}}
+		}
+		if (op.DeleteQueue.IfEmpty || op.DeleteQueue.IfUnused) && len(q.schedules) > 0 {
+			return coded(CodeQueueInUse)
 		}
 		if op.DeleteQueue.IfUnused && m.neededBy(named) != nil || m.neededBy(named).GetSubscribers() > 0 || m.isNeededLimiter(q) {
 			return coded(CodeQueueInUse)

@@ -107,26 +107,32 @@ func (s *scenario) listSchedules() string {
 	}
 	var out strings.Builder
 	for _, r := range result.GetSchedules().Schedules {
-		fmt.Fprintf(&out, "%s by %s for %s", r.Name, r.CreatedBy, r.Queue)
-		if r.Paused {
-			out.WriteString(", paused")
-		} else if r.NextMs != 0 {
-			fmt.Fprintf(&out, ", next in %s", s.until(r.NextMs))
-		}
-		if r.LastMs != 0 {
-			fmt.Fprintf(&out, ", last %s ago", -s.until(r.LastMs))
-		}
-		if r.DuplicateOf != 0 {
-			out.WriteString(", duplicate of " + s.messages[r.DuplicateOf])
-		}
-		if r.Error != "" {
-			out.WriteString(", error " + r.Error)
-		}
-		out.WriteString("\n")
+		fmt.Fprintf(&out, "%s by %s for %s%s", r.Name, r.CreatedBy, r.Queue, s.timesOfSchedule(r))
 	}
 	if out.Len() == 0 {
 		return "nothing\n"
 	}
+	return out.String()
+}
+
+// timesOfSchedule ends the line of a schedule.
+func (s *scenario) timesOfSchedule(r *fsmpb.Schedule) string {
+	var out strings.Builder
+	if r.Paused {
+		out.WriteString(", paused")
+	} else if r.NextMs != 0 {
+		fmt.Fprintf(&out, ", next in %s", s.until(r.NextMs))
+	}
+	if r.LastMs != 0 {
+		fmt.Fprintf(&out, ", last %s ago", -s.until(r.LastMs))
+	}
+	if r.DuplicateOf != 0 {
+		out.WriteString(", duplicate of " + s.nameOf(r.DuplicateOf))
+	}
+	if r.Error != "" {
+		out.WriteString(", error " + r.Error)
+	}
+	out.WriteString("\n")
 	return out.String()
 }
 

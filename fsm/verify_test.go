@@ -106,6 +106,9 @@ send relabelled older
 create-queue noticed on-dead=missing
 send noticed dies name=dies
 return noticed name:dies dead=yes
+create-queue digests max_schedules=2
+schedule-for digests ada x next=1h
+schedule-for digests bob x next=1h
 delete gone name:long
 pause-cluster
 delete bound name:parent

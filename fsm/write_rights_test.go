@@ -77,6 +77,9 @@ var writes = []write{
 	{"schedule", "manage:pay", "!" + hasSchedule + "tick 1h; fire-schedules; show pay", hasOneJob},
 	{"run a schedule", "manage:pay", hasSchedule + "!run-schedule s; show pay", hasOneJob},
 	{"delete a schedule", "manage:pay", hasSchedule + "!delete-schedule s; schedules", "nothing"},
+	{"customer schedule", "send:pay", "update-queue pay max_schedules=1; !schedule-for pay ada x next=1h; tick 1h; fire-customers; show pay", hasOneJob},
+	{"delete a customer schedule", "send:pay",
+		"update-queue pay max_schedules=1; schedule-for pay ada x next=1h; !unschedule-for pay ada; customer-schedules pay", "nothing"},
 	{"open a set", "send:pay", "!create-set s pay x; seal-set s; show pay", hasOneJob},
 	{"seal a set", "send:pay", "create-set s pay x; !seal-set s; show pay", hasOneJob},
 
@@ -223,7 +226,7 @@ var writes = []write{
 // commandsWithoutRow says why the other commands need no row in writes.
 var commandsWithoutRow = map[string]string{
 	"only nodes propose it": "tick init_cluster put_member remove_member register_session raise_level " +
-		"record_key_use delete_idle_queue step_task trim_finished",
+		"record_key_use delete_idle_queue step_task trim_finished fire_customer_schedules",
 	"it needs admin": "put_join_key remove_join_key rotate_keys pause_cluster set_rights put_issuer " +
 		"delete_issuer put_quota delete_quota",
 	"it changes no queue": "authorize register_user login refresh_token change_password delete_user " +

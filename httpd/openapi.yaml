@@ -787,7 +787,7 @@ paths:
         '409':
           description: |
             - `queue_not_empty`: The queue has messages, and stays.
-            - `queue_in_use`: The queue is a topic with permanent subscribers or a limiter with members, and stays.
+            - `queue_in_use`: The queue has customer schedules, or is a topic with permanent subscribers or a limiter with members, and stays.
             - `confirmation_needed`: The queue holds compensations or `once` keys, and `force` is false.
           content:
             application/json:

@@ -41,6 +41,8 @@ var responseTypes = map[string]any{
 	"BatchFailure": wire.BatchFailure{}, "Cluster": cluster.View{}, "Member": cluster.MemberView{}, "StateHash": cluster.StateHash{},
 	"Leader": currentLeader{}, "ResumedCluster": resumedCluster{}, "AdvancedClock": advancedClock{}, "CreatedJoinToken": createdJoinToken{}, "JoinTokens": joinTokenList{}, "JoinToken": joinTokenView{},
 	"AuditRecords": auditList{}, "AuditRecord": auditView{}, "Liveness": liveness{}, "Readiness": readiness{}, "ReturnedMessage": wire.ReturnedMessage{},
+	"NewCustomerSchedule": newCustomerSchedule{}, "CustomerSchedule": customerScheduleView{},
+	"CustomerSchedules": customerScheduleList{}, "DeletedSchedule": deletedSchedule{},
 	"Schedules": scheduleList{}, "Schedule": scheduleView{}, "DeletedMessage": deletedMessage{}, "Sets": setList{}, "Set": setView{},
 	"Workers": workerList{}, "Worker": workerView{}, "MissingNode": cluster.MissingNode{},
 	"Callers": callerUsageList{}, "CallerUsage": callerUsageView{}, "CountedJobs": wire.CountedJobs{}, "Erased": erased{}, "NotErased": notErased{},

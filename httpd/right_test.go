@@ -98,6 +98,9 @@ var permissions = []permission{
 	{"DELETE /v1/schedules/:name", "manage q", "", canceled},
 	{"POST /v1/schedules/:name/run", "manage q", "", hidden},
 	{"GET /v1/schedules/:name/available", "manage p", "", statuses{401, 401, 401, 401, 409, 409, 409}}, // any right to manage is enough
+	{"POST /v1/queues/:name/schedules", "send q", digestFor("ada", ""), allowed},
+	{"GET /v1/queues/:name/schedules", "receive q", "", allowed},
+	{"DELETE /v1/queues/:name/schedules", "send q", "", allowed},
 
 	{"POST /v1/sets", "send q", `{"name":"new","queue":"q"}`, created},
 	{"GET /v1/sets", "send q", "", known},
@@ -223,6 +226,8 @@ func (a *api) pathOf(path string) string {
 		id = "3"
 	case strings.Contains(path, "tasks"):
 		id = "6"
+	case path == "/v1/queues/:name/schedules":
+		path += "?id=ada"
 	case path == "/v1/jobs":
 		path += "?key=k"
 	}
@@ -249,7 +254,7 @@ func newPermissionAPI(t *testing.T) (*api, *strings.Replacer) {
 	a.propose(&fsmpb.Command{Op: &fsmpb.Command_RegisterUser{RegisterUser: &fsmpb.RegisterUser{Name: "bob", PasswordHash: hash}}})
 	a.keyWith("look *")
 	for _, name := range []string{"q", "p"} {
-		a.must("POST", "/v1/queues", `{"name":"`+name+`"}`)
+		a.must("POST", "/v1/queues", `{"name":"`+name+`","max_schedules":9}`)
 	}
 	a.propose(&fsmpb.Command{Op: &fsmpb.Command_PutJoinKey{PutJoinKey: &fsmpb.PutJoinKey{JoinKey: &fsmpb.JoinKey{Id: "j", Key: []byte("key")}}}})
 	if task := a.must("POST", "/v1/queue/q", `{"Action":"DeleteMessage","Filter":{"State":"any"}}`).text("TaskId"); task != "6" {

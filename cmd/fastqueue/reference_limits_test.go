@@ -28,6 +28,7 @@ var limitRows = map[string]string{
 	"Pause by a job":            "MaxJobPause",
 	"Entries of":                "MaxBatchEntries",
 	"Message of a schedule":     "MaxScheduleBytes=MaxSetBytes",
+	"Message of a customer":     "MaxCustomerScheduleBytes",
 	"Remembering":               "ResultLifetime MaxIdempotencyKeys MinKeyLifetime",
 	"Messages of one receive":   "MaxReceive MaxReceiveBytes",
 	"Lease |":                   "MaxVisibilityTimeout",

@@ -506,6 +506,16 @@ groups:
           fix: "`fastqueue schedule list` names the earlier job. Let it finish or stop it, and run `fastqueue schedule run NAME`. With `window`, set `if_exists` to `ignore`. Silence the alert for jobs that are meant to take that long."
           runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/alerts.md#fastqueuescheduleskips
 
+      - alert: FastQueueCustomerSchedulesLate
+        expr: min by (job, queue) (fastqueue_queue_oldest_due_schedule_age_seconds) > 900
+        labels: {severity: warning}
+        annotations:
+          summary: Customer schedules of {{ $labels.queue }} are {{ $value | humanizeDuration }} late
+          description: A customer schedule has been due for more than 15 minutes.
+          cause: The queue, its quota or the disks have no room, or the cluster is paused.
+          fix: Add workers, or raise `max_length` or the quota. Each late schedule then sends one job.
+          runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/alerts.md#fastqueuecustomerscheduleslate
+
       - alert: FastQueueSetExpired
         expr: max by (job) (fastqueue_sets_expired) > 0
         labels: {severity: warning}

@@ -525,6 +525,18 @@ tests:
           - {labels: '{alertname="FastQueueScheduleSkips",queue="keyed"}', value: 1}
           - {labels: '{alertname="FastQueueSetExpired"}', value: 1}
 
+  - name: customer schedules that wait for room, and some that catch up
+    interval: 1m
+    input_series:
+      - {series: 'fastqueue_queue_oldest_due_schedule_age_seconds{job="fastqueue",instance="n1",queue="full"}', values: '0+60x30'}
+      - {series: 'fastqueue_queue_oldest_due_schedule_age_seconds{job="fastqueue",instance="n1",queue="busy"}', values: '0+60x10 0x20'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 14m, exp_samples: []}
+      - expr: sum by (alertname, queue, severity) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="FastQueueCustomerSchedulesLate",queue="full",severity="warning"}', value: 1}
+
   - name: a topic that loses its subscribers, and topics that often have none
     interval: 4m
     input_series:

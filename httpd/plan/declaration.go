@@ -64,6 +64,7 @@ type LiveQueue struct {
 	Refusal      string   `json:"refusal"`
 	MessageCount int64    `json:"message_count"`
 	Dead         int64    `json:"dead"`
+	Schedules    int64    `json:"schedules"` // of customers
 	NeededBy     struct {
 		Schedules int64 `json:"schedules"`
 	} `json:"needed_by"`

@@ -51,11 +51,15 @@ func (p *planner) undeclared() {
 func (p *planner) abandon(q *LiveQueue, schedules []*Schedule) {
 	open := q.MessageCount - q.Dead
 	p.Undeclared = append(p.Undeclared, Undeclared{q.Name, open})
-	if open > 0 && q.Tags[stateTag] != removed && p.Mode != Work && p.Mode != Prune {
+	work := fmt.Sprintf("%d open jobs", open)
+	if q.Schedules > 0 {
+		work += fmt.Sprintf(" and %d customer schedules", q.Schedules)
+	}
+	if open+q.Schedules > 0 && q.Tags[stateTag] != removed && p.Mode != Work && p.Mode != Prune {
 		if added := p.addedJobType(q.Tags[appTag]); added != "" {
-			p.refuse(added, "name", apierror.CodeStrandsJobs, "the code adds %s, and no longer has %s, whose %d open jobs would never run. "+
+			p.refuse(added, "name", apierror.CodeStrandsJobs, "the code adds %s, and no longer has %s, whose %s would never run. "+
 				"Keep that name, or declare it as well until its queue is empty. To leave those jobs, run this with prune",
-				added, q.Name, open)
+				added, q.Name, work)
 		}
 	}
 	if p.Mode != Work {
@@ -70,10 +74,10 @@ func (p *planner) abandon(q *LiveQueue, schedules []*Schedule) {
 		u.tag(stateTag, removed)
 		p.addUpdate(u, lastWave, false)
 	}
-	if open == 0 && p.Mode == Prune {
+	if open+q.Schedules == 0 && p.Mode == Prune {
 		return
 	}
-	text := fmt.Sprintf("No job type handles %s, which has %d open jobs.", q.Name, open)
+	text := fmt.Sprintf("No job type handles %s, which has %s.", q.Name, work)
 	if p.Mode != Prune && len(q.Topics)+len(schedules) > 0 {
 		text += " Its subscriptions and schedule still run until a sync with prune."
 	}

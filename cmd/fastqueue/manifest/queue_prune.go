@@ -32,6 +32,8 @@ func (p *planner) reasonToKeep(q object) string {
 		return "the caller cannot manage it"
 	case q.number("message_count") > 0:
 		return fmt.Sprintf("it has messages (%d)", q.number("message_count"))
+	case q.number("schedules") > 0:
+		return fmt.Sprintf("it has customer schedules (%d)", q.number("schedules"))
 	case q.number("pending_notices") > 0:
 		return fmt.Sprintf("it has notices to send (%d)", q.number("pending_notices"))
 	case q.inner("tags").text(plan.AppTag) != "":

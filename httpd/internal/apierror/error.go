@@ -123,7 +123,8 @@ var Explanations = map[string]explanation{
 
 	fsm.CodeQueueNotEmpty:      {http.StatusConflict, "The queue was not deleted, because it is not empty. Its message_count is {count}."},
 	fsm.CodeHasSubscribers:     {http.StatusConflict, "The topic has {count} subscribers. End their subscriptions first, with remove_subscribers or their setting topics."},
-	fsm.CodeQueueInUse:         {http.StatusConflict, "The queue was not deleted, because another queue, a schedule, a set or a task sends to it. Its fields needed_by and schedules count them."},
+	fsm.CodeHasSchedules:       {http.StatusConflict, "The queue was not deleted, because it has {count} customer schedules. Delete them first, or delete the queue without a condition."},
+	fsm.CodeQueueInUse:         {http.StatusConflict, "The queue was not deleted, because another queue, a schedule, a set or a task sends to it. Its field needed_by counts them."},
 	fsm.CodeQueueExists:        {http.StatusConflict, "Queue with the given name already exists."},
 	fsm.CodeKeyReused:          {http.StatusConflict, "The Idempotency-Key was used for another request to this queue. Use a new key for each request."},
 	fsm.CodeMessageNotLeased:   {http.StatusConflict, "The message was returned or is dead, so its lease cannot be renewed. Receive the message again."},
