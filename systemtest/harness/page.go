@@ -101,9 +101,10 @@ type Reader struct {
 	Client *client.Client
 }
 
-func NewReader(t *testing.T) *Reader {
+// NewReader starts the node with these flags.
+func NewReader(t *testing.T, flags ...string) *Reader {
 	t.Helper()
-	c := StartCluster(t, 1)
+	c := StartCluster(t, 1, flags...)
 	r := &Reader{&Page{Shell: NewShell(t, c.Members[0])}, c.Client(0)}
 	key, err := r.Client.CreateAPIKey(t.Context(), "reader", []string{"manage *"}, 0)
 	Must(t, err)
