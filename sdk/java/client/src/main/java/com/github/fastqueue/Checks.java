@@ -29,6 +29,13 @@ final class Checks {
     return text;
   }
 
+  static String notEmpty(String what, String text) {
+    if (text == null || Text.checkedSize(what, text) == 0) {
+      throw Errors.invalid("The " + what + " must not be null or empty.");
+    }
+    return text;
+  }
+
   static int range(String what, long value, int least, int most) {
     if (value < least || value > most) {
       throw Errors.invalid(

@@ -7,6 +7,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 
 /**
  * The access to a cluster. Create one, and share it between threads. It need not be closed.
@@ -49,8 +50,8 @@ public final class FastQueue {
   }
 
   /**
-   * Lets the sends, signals, stops and cancels of some code happen inside an open transaction. They
-   * do not wait for its commit, and a rollback does not undo them.
+   * Lets the sends and other writes of some code happen inside an open transaction. They do not
+   * wait for its commit, and a rollback does not undo them.
    */
   public static <T> T immediately(Supplier<T> calls) {
     boolean before = IS_IMMEDIATE.get();
@@ -122,6 +123,36 @@ public final class FastQueue {
   /** Also searches the queues with {@code deduplicatePerGroup}, which need the group. */
   public List<FoundJob<Object>> find(String keyOrId, String group) {
     return Search.find(api, keyOrId, group);
+  }
+
+  /**
+   * Returns the open and finished jobs that match a filter, oldest first, as in {@code jobs(f ->
+   * f.group("c17"))}. It searches the queues for which the caller has the receive permission. The
+   * stream makes further requests as you read it, and misses no job that changes its state.
+   */
+  public Stream<FoundJob<Object>> jobs(Consumer<JobFilter> filter) {
+    return Search.jobs(api, filter);
+  }
+
+  /** Counts the jobs that {@link #jobs} would return, up to 10,000. */
+  public JobCounts count(Consumer<JobFilter> filter) {
+    return Search.count(api, filter);
+  }
+
+  /**
+   * Deletes the customer schedules, open jobs and finished jobs of a group in all queues. It needs
+   * the manage permission, and is safe to repeat after any error. Like a send, it throws inside a
+   * transaction of Spring.
+   *
+   * @throws FastQueueException.ErasureIncomplete if something stays, such as a compensation
+   */
+  public Erasure erase(String group) {
+    return Erasure.run(this, group, null);
+  }
+
+  /** Erases a group only in the queues whose names begin with a prefix, such as "shop.". */
+  public Erasure erase(String group, String prefix) {
+    return Erasure.run(this, group, Checks.notEmpty("prefix", prefix));
   }
 
   /**

@@ -1,6 +1,7 @@
 package com.github.fastqueue;
 
 import java.util.Collections;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 
@@ -167,6 +168,31 @@ public class FastQueueException extends RuntimeException {
     /** Returns the errors of all other messages by their positions. Later ones have "not_sent". */
     public Map<Integer, FastQueueException> failed() {
       return failed;
+    }
+  }
+
+  /** An erasure has deleted all that it could, but something of the group stays. */
+  public static final class ErasureIncomplete extends FastQueueException {
+    private final transient Erasure erased;
+    private final transient List<Erasure.Kept> kept;
+
+    ErasureIncomplete(Erasure erased, List<Erasure.Kept> kept) {
+      super(
+          "erasure_incomplete",
+          "The erasure is incomplete. The first of %s entries in kept() is in the queue %s: %s"
+              .formatted(kept.size(), kept.get(0).queue(), kept.get(0).reason()));
+      this.erased = erased;
+      this.kept = kept;
+    }
+
+    /** Returns what is deleted. */
+    public Erasure erased() {
+      return erased;
+    }
+
+    /** Returns what stays, with the reasons. */
+    public List<Erasure.Kept> kept() {
+      return kept;
     }
   }
 

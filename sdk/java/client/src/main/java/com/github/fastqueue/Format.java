@@ -116,6 +116,11 @@ record Format<T>(String what, Type type, Codec codec) {
     return text;
   }
 
+  /** Returns a value as plain JSON, or as it is if the format is text. */
+  Object untyped(String text) {
+    return codec == null ? text : Json.untyped(text);
+  }
+
   T decode(String text) {
     return decode(text, () -> codec.decode(text, type));
   }

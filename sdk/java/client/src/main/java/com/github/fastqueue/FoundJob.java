@@ -3,7 +3,7 @@ package com.github.fastqueue;
 import java.util.Optional;
 
 /**
- * A job from {@link FastQueue#find} or {@link JobSet#jobs}, as it was at that moment.
+ * A job from a search or from {@link JobSet#jobs}, as it was at that moment.
  *
  * @param <O> the type of its result
  * @param queue the name of its queue

@@ -3,6 +3,7 @@ package com.github.fastqueue;
 import java.lang.reflect.Type;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.OffsetDateTime;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.LinkedHashMap;
@@ -194,6 +195,14 @@ public final class Job {
   /** Returns when it was sent. */
   public Instant sent() {
     return Instant.ofEpochMilli(system("SentTimestamp").map(Long::parseLong).orElse(0L));
+  }
+
+  /**
+   * Returns the planned time if a schedule has sent the job. It has the offset of the schedule's
+   * time zone, so its date is the customer's day. It is the same in every attempt.
+   */
+  public Optional<OffsetDateTime> planned() {
+    return message.optional("Planned").map(OffsetDateTime::parse);
   }
 
   /**

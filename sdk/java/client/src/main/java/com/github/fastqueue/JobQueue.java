@@ -4,7 +4,9 @@ import java.time.ZoneId;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 
 /**
  * A queue, or a topic. Threads can share it.
@@ -209,6 +211,50 @@ public final class JobQueue<I, O> {
   public boolean unschedule(String name) {
     return client.api.delete(
         "/v1/schedules/" + Checks.name("schedule", name), "schedule_not_found");
+  }
+
+  /**
+   * Creates or replaces the schedule of one customer, which sends the job at the times of {@code
+   * cron}. The queue needs {@link QueueSettings#maxSchedules}, and the caller only the send
+   * permission. Like a send, this throws inside a transaction of Spring.
+   *
+   * @param id names the schedule within this queue, in up to 128 bytes
+   * @param zone a region such as Europe/Berlin, or UTC
+   */
+  public void scheduleFor(String id, String cron, ZoneId zone, I data) {
+    scheduleFor(id, cron, zone, data, o -> {});
+  }
+
+  /**
+   * Schedules a customer's job of up to 1 KiB, with any options except {@code at} and {@code set}.
+   * Give it the customer's group, by which {@link FastQueue#erase} finds the schedule.
+   */
+  public void scheduleFor(
+      String id, String cron, ZoneId zone, I data, Consumer<SendOptions> options) {
+    Schedules.putFor(this, id, cron, zone, outgoing(data, options));
+  }
+
+  /** Deletes the schedule of a customer, but not its jobs. Returns false if there was none. */
+  public boolean unscheduleFor(String id) {
+    return Schedules.deleteFor(this, id);
+  }
+
+  /**
+   * Returns the schedules of {@link #scheduleFor} in the order of their IDs. The stream makes
+   * further requests as you read it. It needs the receive permission.
+   */
+  public Stream<CustomerSchedule> schedules() {
+    return Schedules.list(this, "");
+  }
+
+  /** Like {@link #schedules}, but only those whose jobs have the given group. */
+  public Stream<CustomerSchedule> schedulesOfGroup(String group) {
+    return Schedules.list(this, Schedules.condition("group", group));
+  }
+
+  /** Returns the schedule of {@link #scheduleFor} with an ID. */
+  public Optional<CustomerSchedule> scheduleOf(String id) {
+    return Schedules.list(this, Schedules.condition("id", id)).findFirst();
   }
 
   /**

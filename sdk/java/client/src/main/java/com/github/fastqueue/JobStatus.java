@@ -91,6 +91,10 @@ public record JobStatus(
     return steps.stream().filter(StepEntry::isRollback).findFirst().flatMap(StepEntry::error);
   }
 
+  static State state(String name) {
+    return State.valueOf(name.toUpperCase(Locale.ROOT));
+  }
+
   static JobStatus of(Fields job) {
     var steps = new ArrayList<>(job.list("Steps").stream().map(StepEntry::of).toList());
     if (job.part("Rollback").filter(r -> r.text("State").equals("rolled_back")).isPresent()) {
@@ -99,7 +103,7 @@ public record JobStatus(
     }
     return new JobStatus(
         job.text("MessageId"),
-        State.valueOf(job.text("State").toUpperCase(Locale.ROOT)),
+        state(job.text("State")),
         job.count("Attempts"),
         job.optional("Progress"),
         job.list("Failures").stream().map(failure -> failure.text("Error")).toList(),

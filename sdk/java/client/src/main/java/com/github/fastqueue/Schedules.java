@@ -5,8 +5,9 @@ import java.time.ZoneOffset;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 
-/** Declares schedules, and creates or updates them. */
+/** Makes the requests for ordinary schedules, and for those of customers. */
 final class Schedules {
   private Schedules() {}
 
@@ -15,13 +16,55 @@ final class Schedules {
     var fields = new LinkedHashMap<String, Object>();
     fields.put("name", Checks.name("schedule", name));
     fields.put("queue", queue);
-    fields.put("cron", cron);
-    fields.put("time_zone", zone.normalized().equals(ZoneOffset.UTC) ? "UTC" : zone.getId());
-    fields.put("message", message.fields());
+    fields.putAll(plan(cron, zone, message));
     return fields;
   }
 
   static List<String> put(Api api, List<Map<String, Object>> schedules) {
     return Planner.deploy(api, Map.of("mode", "sync", "schedules", schedules));
+  }
+
+  static void putFor(JobQueue<?, ?> queue, String id, String cron, ZoneId zone, Outgoing message) {
+    Map<String, Object> body = plan(cron, zone, message);
+    body.put("id", Checks.shortText("ID", id));
+    queue.client.checkNoTransaction();
+    queue.client.api.call(new Request("POST", path(queue), body, Request.Effect.REPEATABLE, "id"));
+  }
+
+  static boolean deleteFor(JobQueue<?, ?> queue, String id) {
+    String path = path(queue) + "?" + condition("id", id);
+    queue.client.checkNoTransaction();
+    Api api = queue.client.api;
+    var call =
+        new Call(api, new Request("DELETE", path, null, Request.Effect.REPEATABLE, "existed"));
+    // An attempt whose response was lost may have deleted the schedule.
+    return api.call(call).flag("existed") || call.isInDoubt;
+  }
+
+  static Stream<CustomerSchedule> list(JobQueue<?, ?> queue, String query) {
+    return queue
+        .client
+        .api
+        .items(path(queue) + "?" + query, "schedules")
+        .map(schedule -> CustomerSchedule.of(schedule, queue.payloads));
+  }
+
+  static String condition(String name, String value) {
+    return name + "=" + Request.escape(Checks.shortText(name, value));
+  }
+
+  private static String path(JobQueue<?, ?> queue) {
+    return "/v1/queues/" + queue.name() + "/schedules";
+  }
+
+  private static Map<String, Object> plan(String cron, ZoneId zone, Outgoing message) {
+    if (zone == null) {
+      throw Errors.invalid("A schedule needs a time zone, such as ZoneId.of(\"Europe/Berlin\").");
+    }
+    var fields = new LinkedHashMap<String, Object>();
+    fields.put("cron", cron);
+    fields.put("time_zone", zone.normalized().equals(ZoneOffset.UTC) ? "UTC" : zone.getId());
+    fields.put("message", message.fields());
+    return fields;
   }
 }

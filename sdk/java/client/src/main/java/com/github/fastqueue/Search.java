@@ -1,29 +1,55 @@
 package com.github.fastqueue;
 
-import java.util.ArrayList;
+import java.util.Collections;
+import java.util.EnumMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
+import java.util.TreeMap;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/** Finds jobs in several queues: by a key or an ID, or as the members of a set. */
+/** Finds jobs in several queues: by a filter, by a key or an ID, or as the members of a set. */
 final class Search {
   private static final Pattern ID = Pattern.compile("[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}");
-  private static final List<String> ENDED = List.of("finished", "dead");
-  private static final int QUEUES_PER_PAGE = 100;
 
   private Search() {}
 
+  static Stream<FoundJob<Object>> jobs(Api api, Consumer<JobFilter> filter) {
+    return matches(api, JobFilter.query(filter)).map(Search::untyped);
+  }
+
+  static JobCounts count(Api api, Consumer<JobFilter> filter) {
+    var queues = new TreeMap<String, Map<JobStatus.State, Long>>();
+    long total = 0;
+    List<Fields> pages =
+        api.pages("/v1/jobs?count=true&" + JobFilter.query(filter), "counts").toList();
+    for (Fields page : pages) {
+      Fields counts = page.part("counts").orElseThrow();
+      for (String queue : counts.names()) {
+        Fields states = counts.part(queue).orElseThrow();
+        var sums = queues.computeIfAbsent(queue, unused -> new EnumMap<>(JobStatus.State.class));
+        for (String state : states.names()) {
+          sums.merge(JobStatus.state(state), states.number(state), Long::sum);
+          total += states.number(state);
+        }
+      }
+    }
+    boolean hasMore = pages.get(pages.size() - 1).flag("more");
+    return new JobCounts(Collections.unmodifiableMap(queues), total, hasMore);
+  }
+
   static List<FoundJob<Object>> find(Api api, String key, String group) {
     var jobs = new LinkedHashMap<String, FoundJob<Object>>();
+    Consumer<Fields> add =
+        job -> jobs.put(job.text("Queue") + " " + job.text("MessageId"), untyped(job));
     String query = "key=" + Request.escape(Checks.shortText("key", key));
-    find(api, group == null ? query : query + "&group=" + Request.escape(group), jobs);
+    matches(api, group == null ? query : query + "&group=" + Request.escape(group)).forEach(add);
     if (ID.matcher(key).matches()) { // many keys are UUIDs, too
       try {
-        find(api, "id=" + key, jobs);
+        matches(api, "id=" + key).forEach(add);
       } catch (FastQueueException.Invalid e) {
         Log.debug(key + " can be no ID: " + e.getMessage());
       }
@@ -32,94 +58,36 @@ final class Search {
   }
 
   static <O> Stream<FoundJob<O>> members(Api api, String set, JobQueue<?, O> queue) {
-    Function<String, Object> data = queue.payloads.codec() == null ? text -> text : Json::untyped;
-    return ENDED.stream()
-        .flatMap(state -> members(api, set, queue.name(), state))
-        .map(
-            job ->
-                found(
-                    queue.name(),
-                    job,
-                    data,
-                    text -> UnsavedValue.decode("A result", text, queue.results)));
+    Function<String, O> result = text -> UnsavedValue.decode("A result", text, queue.results);
+    return ended(api, f -> f.set(set).queue(queue.name()))
+        .map(job -> found(job, queue.payloads::untyped, result));
   }
 
-  /** A set does not record the queues of its members. */
   static Stream<FoundJob<Object>> members(Api api, String set) {
-    var jobs = new ArrayList<FoundJob<Object>>();
-    FastQueueException forbidden = null;
-    for (Fields queue : queues(api)) {
-      String name = queue.text("name");
-      try {
-        ENDED.stream()
-            .filter(state -> queue.number(state) > 0)
-            .flatMap(state -> members(api, set, name, state))
-            .forEach(job -> jobs.add(found(name, job, Json::untyped, Json::untyped)));
-      } catch (FastQueueException e) {
-        if (e.is("forbidden")) {
-          forbidden = e;
-        } else if (!e.is("queue_not_found")) {
-          throw e;
-        }
-      }
-    }
-    if (jobs.isEmpty() && forbidden != null) {
-      throw forbidden;
-    }
-    return jobs.stream();
+    return ended(api, f -> f.set(set)).map(Search::untyped);
   }
 
-  /** The set has counted a dead letter as dead, whatever happens to it later. */
-  private static Stream<Fields> members(Api api, String set, String queue, String state) {
-    Function<String, Fields> read =
-        after -> {
-          var body =
-              new LinkedHashMap<String, Object>(
-                  Map.of("Action", "PeekMessage", "Filter", Map.of("Set", set, "State", state)));
-          body.put("After", after);
-          return api.call(
-              new Request("POST", "/v1/queue/" + queue, body, Request.Effect.NONE, "Messages"));
-        };
-    return Stream.iterate(
-            read.apply(null),
-            Objects::nonNull,
-            page -> page.optional("Next").map(read).orElse(null))
-        .flatMap(page -> page.list("Messages").stream())
+  /** Leaves out dead letters, which their set has counted as dead, whatever happens later. */
+  private static Stream<Fields> ended(Api api, Consumer<JobFilter> members) {
+    return Stream.concat(
+            matches(api, JobFilter.query(members.andThen(JobFilter::finished))),
+            matches(api, JobFilter.query(members.andThen(f -> f.state(JobStatus.State.DEAD)))))
         .filter(job -> job.optional("DeadLetterQueueSource").isEmpty());
   }
 
-  private static List<Fields> queues(Api api) {
-    var all = new ArrayList<Fields>();
-    for (String after = ""; ; after = "&after=" + all.get(all.size() - 1).text("name")) {
-      List<Fields> page =
-          api.call(
-                  Request.get("/v1/queues?details=true&limit=" + QUEUES_PER_PAGE + after, "queues"))
-              .list("queues");
-      all.addAll(page);
-      if (page.size() < QUEUES_PER_PAGE) {
-        return all;
-      }
-    }
+  private static Stream<Fields> matches(Api api, String query) {
+    return api.items("/v1/jobs?" + query, "jobs");
   }
 
-  private static void find(Api api, String query, Map<String, FoundJob<Object>> jobs) {
-    String after = "";
-    do {
-      Fields page = api.call(Request.get("/v1/jobs?" + query + after, "jobs"));
-      for (Fields job : page.list("jobs")) {
-        jobs.put(
-            job.text("Queue") + " " + job.text("MessageId"),
-            found(job.text("Queue"), job, Json::untyped, Json::untyped));
-      }
-      after = page.optional("next").map(next -> "&after=" + Request.escape(next)).orElse("");
-    } while (!after.isEmpty());
+  private static FoundJob<Object> untyped(Fields job) {
+    return found(job, Json::untyped, Json::untyped);
   }
 
   private static <O> FoundJob<O> found(
-      String queue, Fields job, Function<String, Object> data, Function<String, O> result) {
+      Fields job, Function<String, Object> data, Function<String, O> result) {
     JobStatus status = JobStatus.of(job);
     return new FoundJob<>(
-        queue,
+        job.text("Queue"),
         status,
         job.optional("MessageDeduplicationId"),
         job.optional("MessageGroupId"),

@@ -1,6 +1,7 @@
 package com.github.fastqueue;
 
 import java.time.Instant;
+import java.time.OffsetDateTime;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -88,6 +89,7 @@ public final class TestRun<I, O> {
   private String id = "00000000-0000-0000-0000-000000000001";
   private String diedIn;
   private String topic;
+  private String planned;
   private Map<String, Object> compensates;
   private String stopAt;
   private String stopReason;
@@ -149,6 +151,12 @@ public final class TestRun<I, O> {
   /** Makes the job a copy from a topic. */
   public TestRun<I, O> topic(String topic) {
     this.topic = topic;
+    return this;
+  }
+
+  /** Makes it the job of a schedule, with this time as {@link Job#planned}. */
+  public TestRun<I, O> planned(OffsetDateTime time) {
+    planned = time.toString();
     return this;
   }
 
@@ -309,6 +317,7 @@ public final class TestRun<I, O> {
     message.put("Uncounted", attempt > 1); // the given failures count for the first step
     message.put("Attributes", sent.fields().get("MessageAttributes"));
     message.put("Topic", topic);
+    message.put("Planned", planned);
     message.put("Compensates", compensates);
     message.put("Confirm", isLast ? true : null);
     return Fields.of(message);

@@ -11,7 +11,8 @@ import java.lang.annotation.Target;
  *
  * <p>Each start creates or updates the schedule, which needs the right {@code manage}. The cluster
  * sends each job once, however many processes run. It skips a time while the previous job has not
- * ended.
+ * ended. A listener that takes a {@code Job} gets its time from {@link
+ * com.github.fastqueue.Job#planned}.
  *
  * <p><b>The schedule outlives this annotation,</b> until a sync pauses it. To delete it, start once
  * with the expression {@code "-"}. All texts can have placeholders.

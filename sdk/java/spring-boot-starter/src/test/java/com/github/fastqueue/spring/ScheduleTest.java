@@ -2,8 +2,12 @@ package com.github.fastqueue.spring;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.github.fastqueue.FastQueue;
+import com.github.fastqueue.Job;
+import com.github.fastqueue.JobQueue;
 import com.jayway.jsonpath.JsonPath;
 import java.time.Instant;
+import java.time.OffsetDateTime;
 import java.time.ZoneOffset;
 import java.time.ZonedDateTime;
 import java.util.List;
@@ -12,6 +16,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.beans.factory.annotation.Value;
+import org.springframework.context.annotation.Bean;
 import org.springframework.scheduling.support.CronExpression;
 
 /** An annotation creates, updates and deletes a schedule. */
@@ -52,6 +58,42 @@ class ScheduleTest extends Fixture {
     set("cron=-");
     start(Report.class);
     assertThat(field("cron")).isEmpty();
+  }
+
+  static class Digests {
+    final List<OffsetDateTime> times = new CopyOnWriteArrayList<>();
+
+    @Bean
+    JobQueue<Image, Object> digests(FastQueue client, @Value("${q}-digests") String name) {
+      return client.queue(name, Image.class).create(s -> s.maxSchedules(7).labels("group"));
+    }
+
+    @FastQueueListener(queue = "${q}-digests")
+    @FastQueueSchedule(cron = "@yearly", zone = "Asia/Tokyo")
+    void run(Job job) {
+      times.add(job.planned().orElseThrow());
+    }
+  }
+
+  @Test
+  void listenerGetsThePlannedTimeInTheZoneOfItsSchedule() throws Exception {
+    var digests = start(Digests.class).getBean(Digests.class);
+    fastqueue("schedule", "run", name + "-digests");
+    eventually(() -> assertThat(digests.times).hasSize(1));
+    assertThat(digests.times.get(0).getOffset()).isEqualTo(ZoneOffset.ofHours(9));
+  }
+
+  @Test
+  void beanDeclaresLabelsAndCustomerSchedulesThatSurviveARestart() {
+    set("spring.application.name=" + name);
+    var digests = NODE.client().textQueue(name + "-digests");
+    start(Digests.class).close();
+    digests.scheduleFor("ada", "@yearly", ZoneOffset.UTC, "{}");
+    start(Digests.class);
+    assertThat(digests.details())
+        .containsEntry("labels", List.of("group"))
+        .containsEntry("max_schedules", 7L)
+        .containsEntry("schedules", 1L);
   }
 
   @ParameterizedTest

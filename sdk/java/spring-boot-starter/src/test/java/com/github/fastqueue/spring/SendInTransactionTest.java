@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
+import com.github.fastqueue.CustomerSchedule;
 import com.github.fastqueue.FastQueue;
 import com.github.fastqueue.FastQueueException;
 import com.github.fastqueue.GiveUp;
@@ -11,14 +12,18 @@ import com.github.fastqueue.InTransactionException;
 import com.github.fastqueue.JobQueue;
 import com.github.fastqueue.spring.FollowUpTest.Manager;
 import java.io.IOException;
+import java.time.ZoneOffset;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.beans.factory.annotation.Value;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.transaction.annotation.Propagation;
 import org.springframework.transaction.annotation.Transactional;
+import org.springframework.transaction.event.TransactionalEventListener;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
@@ -67,7 +72,10 @@ class SendInTransactionTest extends Fixture {
             () -> jobs.jobByKey("k").stop(null),
             () -> jobs.jobByKey("k").stopBeforeCommit(null),
             () -> jobs.jobByKey("k").forceStop(null),
-            () -> jobs.jobByKey("k").cancel());
+            () -> jobs.jobByKey("k").cancel(),
+            () -> jobs.scheduleFor("ada", "@yearly", ZoneOffset.UTC, "a"),
+            () -> jobs.unscheduleFor("ada"),
+            () -> context.getBean(FastQueue.class).erase("c17"));
     for (Runnable call : calls) {
       assertThatThrownBy(() -> service.write(call))
           .isInstanceOf(InTransactionException.class)
@@ -95,6 +103,31 @@ class SendInTransactionTest extends Fixture {
     var own = start(OwnClient.class).getBean(FastQueue.class).textQueue(name);
     assertThatThrownBy(() -> service.write(() -> own.send("a")))
         .isInstanceOf(InTransactionException.class);
+  }
+
+  record SignedUp(String user) {}
+
+  static class Subscriptions {
+    @Autowired FastQueue client;
+
+    @Value("${q}")
+    String queue;
+
+    @TransactionalEventListener
+    void subscribe(SignedUp event) {
+      client.textQueue(queue).scheduleFor(event.user(), "@yearly", ZoneOffset.UTC, "digest");
+    }
+  }
+
+  @Test
+  void eventListenerSchedulesOnlyAfterACommit() {
+    queue.update(s -> s.maxSchedules(5));
+    context =
+        start(TransactionTest.Subclasses.class, Manager.class, Service.class, Subscriptions.class);
+    service = context.getBean(Service.class);
+    service.write(() -> context.publishEvent(new SignedUp("committed")));
+    rollBack(() -> context.publishEvent(new SignedUp("rolled back")));
+    assertThat(queue.schedules().map(CustomerSchedule::id)).containsExactly("committed");
   }
 
   @Test
