@@ -25,7 +25,8 @@ type jobSource struct {
 }
 
 // addSource adds the queue of a page. A state says nothing about a job's number, so a scan for three
-// dead jobs among millions would read them all. The lists of such rare states are read instead.
+// dead jobs among millions would read them all. The lists of such rare states are read instead,
+// unless an index of labels probably has fewer candidates.
 func (s *jobSearch) addSource(p page) {
 	q, f := p.queue, p.query.Filter
 	from := &jobSource{page: p, scanned: s.query.After, length: firstRefill}
@@ -33,7 +34,8 @@ func (s *jobSearch) addSource(p page) {
 	from.check = from.match
 	s.sources = append(s.sources, from)
 	listed, all := jobsIn(q, f), jobsIn(q, nil)+q.Finished.GetCount()
-	if p.withFinished || listed > s.listable || listed*jobWork > all {
+	isIndexed := len(labelHashes(q.Settings.GetLabels(), f.GetGroup(), f.GetAttributes())) > 0
+	if p.withFinished || listed > s.listable || listed*jobWork > all || isIndexed && listed > firstRefill {
 		return
 	}
 	s.listable, from.ended = s.listable-listed, true

@@ -1,6 +1,7 @@
 package httpd
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/url"
@@ -9,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
 
@@ -133,9 +135,30 @@ func TestSearchRejectsBadInput(t *testing.T) {
 	} {
 		a.rejectsWith(a.do("GET", "/v1/jobs?"+query, ""), 400, fsm.CodeInvalid, detail)
 	}
-	old := newUpgradingAPI(t)
-	old.expectError(old.do("GET", "/v1/jobs?group=c17", ""), 409, fsm.CodeUpgradeUnfinished)
-	old.expect("GET", "/v1/jobs?key=k", "", 200, `{"jobs":[]}`)
+}
+
+// olderLeader does not know searches. It sees a query without an operation.
+type olderLeader struct{ upgradingNode }
+
+func (n olderLeader) Read(ctx context.Context, q *fsmpb.Query) (*fsmpb.QueryResult, error) {
+	if q.GetSearchJobs() != nil {
+		q = &fsmpb.Query{Principal: q.Principal}
+	}
+	return n.upgradingNode.Read(ctx, q)
+}
+
+func TestSearchNeedsOnlyAnUpgradedLeader(t *testing.T) {
+	t.Parallel()
+	a := newUpgradingAPI(t)
+	a.sendBody("q", "x", `,"MessageGroupId":"c17"`)
+	a.finds("group=c17", "q x ready")
+	node := a.server.node.(upgradingNode)
+	a.use(node.stateNode)
+	receiver := a.keyWith("receive q")
+	a.use(olderLeader{node})
+	for _, credential := range []string{a.token, receiver} {
+		a.as(credential, func() { a.expectError(a.do("GET", "/v1/jobs?group=c17", ""), 409, fsm.CodeUpgradeUnfinished) })
+	}
 }
 
 // A cursor that goes by state would miss the three jobs that are leased after the first page.

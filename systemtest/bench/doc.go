@@ -1,2 +1,2 @@
-// Package bench has the benchmarks of App, results, steps, long jobs, customer schedules, limiters, idle workers, standbys and teams.
+// Package bench has the benchmarks of App, results, steps, long jobs, searches, customer schedules, limiters, idle workers, standbys and teams.
 package bench
