@@ -4,6 +4,7 @@ import inspect
 import socket
 import threading
 import time
+from collections.abc import AsyncIterator
 
 import pytest
 
@@ -36,6 +37,8 @@ def unwrapped(value):
 
 
 def awaited(value):
+    if isinstance(value, AsyncIterator):
+        return asyncio.run(collected(value))
     if isinstance(value, list):
         return [awaited(one) for one in value]
     return Awaited(value) if isinstance(value, AsyncQueue | AsyncJobHandle | AsyncJobSet) else value

@@ -18,6 +18,7 @@ from ._errors import (
     AuthError,
     BatchError,
     ConflictError,
+    ErasureError,
     FastQueueError,
     InTransactionError,
     InvalidError,
@@ -28,6 +29,7 @@ from ._errors import (
     UpgradeError,
     WaitTimeoutError,
 )
+from ._filter import JobFilter
 from ._job import Failure, Job
 from ._log_context import add_job_fields, add_job_to_logs
 from ._message import Message, SendOptions
@@ -35,7 +37,20 @@ from ._outbox_handle import AsyncOutboxHandle, OutboxHandle
 from ._output import OutputChunk
 from ._queue_settings import QueueSettings, QueueUpdate
 from ._settings import ClientOptions
-from ._status import Compensates, FoundJob, JobStatus, Parent, SetCounts, SetStatus, StepEntry, StopRequest, Waiting
+from ._status import (
+    Compensates,
+    CustomerSchedule,
+    Erasure,
+    FoundJob,
+    JobCounts,
+    JobStatus,
+    Parent,
+    SetCounts,
+    SetStatus,
+    StepEntry,
+    StopRequest,
+    Waiting,
+)
 from ._step import StepOptions
 from ._version import __version__
 from ._work_options import WorkerOptions, WorkOptions
@@ -55,7 +70,10 @@ __all__ = [
     "ClientOptions",
     "Compensates",
     "ConflictError",
+    "CustomerSchedule",
     "Dead",
+    "Erasure",
+    "ErasureError",
     "Failure",
     "FastQueueError",
     "FoundJob",
@@ -64,7 +82,9 @@ __all__ = [
     "InvalidError",
     "Job",
     "JobCancelled",
+    "JobCounts",
     "JobFailedError",
+    "JobFilter",
     "JobHandle",
     "JobSet",
     "JobStatus",

@@ -7,20 +7,25 @@ from functools import update_wrapper
 from typing import TYPE_CHECKING, Any, Literal, Self, Unpack, overload
 
 from ._awaiting import WatchedSend, dropped_sends
+from ._customer_schedules import schedule_for, schedules, unschedule_for
 from ._databases._outbox import TABLE
 from ._databases._sessions import watch_sessions
+from ._filter import JobFilter
 from ._message import Message, SendOptions
 from ._net._calls import Api
 from ._newest_last import newest_last
 from ._operations import In, JobCalls, Out, OutputReader, QueueCalls, Timeout
 from ._outbox_handle import AsyncOutboxHandle
 from ._output import OutputChunk
+from ._pages import NOT_GIVEN
 from ._queue_settings import QueueSettings, QueueUpdate
-from ._search import Members, find
+from ._search import count, erase, find, members, search
 from ._sets import SetCalls
 from ._settings import ClientOptions, Settings
-from ._status import FoundJob, JobStatus, SetStatus
+from ._status import CustomerSchedule, Erasure, FoundJob, JobCounts, JobStatus, SetStatus
 from ._worker import Handler, Worker, WorkOptions
+
+_WATCHED = ("send", "send_many", "schedule_for", "unschedule_for")
 
 
 class AsyncJobHandle(JobCalls[Out]):
@@ -121,9 +126,8 @@ class AsyncJobSet(SetCalls):
         It reads all kept jobs of the `queues`, with the right receive, and checks their type of result. By default, it reads
         every queue that it may. Members that have moved to a dead-letter queue are left out.
         """
-        members = Members(self, queues)
-        while (page := await self._api.run_async(members.next_page())) is not None:
-            for job in page:
+        for pages in await self._api.run_async(members(self, queues)):
+            async for job in pages:
                 yield job
 
     async def delete(self, *, cancel: bool = False) -> bool:
@@ -142,7 +146,7 @@ class AsyncQueue(QueueCalls[In, Out]):
         def __getattribute__(self, name: str) -> Any:
             """Notices a send without await in a plain handler. The methods stay coroutine functions, which mocks rely on."""
             member = object.__getattribute__(self, name)
-            if name in ("send", "send_many") and dropped_sends.get() is not None and inspect.ismethod(member):
+            if name in _WATCHED and dropped_sends.get() is not None and inspect.ismethod(member):
                 return update_wrapper(WatchedSend(member), member)
             return member
 
@@ -214,6 +218,22 @@ class AsyncQueue(QueueCalls[In, Out]):
         """Deletes a schedule. Returns False if there was none."""
         return await self._api.run_async(self._unschedule(name))
 
+    async def schedule_for(self, id: str, cron: str, data: In, *, time_zone: str | tzinfo = "UTC", **options: Unpack[SendOptions]) -> None:
+        """Creates or replaces the schedule of one customer. The queue needs `max_schedules`, and the caller the permission send.
+
+        `id` has up to 128 bytes, and belongs to this queue. `cron` and `time_zone` are as for `schedule`.
+        The job has up to 1 KiB, and SendOptions except `at` and `set`. Give it the customer as its group, so that `erase` finds it.
+        """
+        await self._api.run_async(schedule_for(self, id, cron, data, time_zone, options))
+
+    async def unschedule_for(self, id: str) -> bool:
+        """Deletes a customer's schedule. Returns False if there was none. Jobs that it has sent stay."""
+        return await self._api.run_async(unschedule_for(self, id))
+
+    def schedules(self, *, id: str = NOT_GIVEN, group: str = NOT_GIVEN) -> AsyncIterator[CustomerSchedule]:
+        """Yields the customers' schedules in the order of their IDs, or only those with an `id` or a `group`. It needs receive."""
+        return aiter(schedules(self, id, group))
+
     async def create_set(self, name: str, data: In | None = None, *, exist_ok: bool = False, **options: Unpack[SendOptions]) -> AsyncJobSet:
         """Creates a set that sends `data` to this queue at its end, even if members have failed. By default, it only counts.
 
@@ -272,6 +292,25 @@ class AsyncClient:
         A queue with deduplicate_per_group is searched only if you give the `group`.
         """
         return await self._api.run_async(find(self._api, key, group))
+
+    def jobs(self, **conditions: Unpack[JobFilter]) -> AsyncIterator[FoundJob[Any]]:
+        """Yields the open and finished jobs that match a JobFilter, oldest first, from all queues with the permission receive.
+
+        It requests pages as you go on. A job that changes its state meanwhile is neither missed nor repeated.
+        """
+        return aiter(search(self._api, conditions))
+
+    async def count(self, **conditions: Unpack[JobFilter]) -> JobCounts:
+        """Counts what `jobs` yields for a JobFilter, by queue and state. It stops at 10,000, and then sets `more`."""
+        return await self._api.run_async(count(self._api, conditions))
+
+    async def erase(self, *, group: str, prefix: str = NOT_GIVEN) -> Erasure:
+        """Deletes the open jobs, finished jobs and customer schedules of a group, in all queues or those with a `prefix`.
+
+        It needs the permission manage, and is safe to repeat. If it must keep something, such as a compensation,
+        it deletes the rest, and then raises ErasureError.
+        """
+        return await self._api.run_async(erase(self._api, group, prefix))
 
     async def close(self) -> None:
         """Closes the idle connections. The client stays usable."""

@@ -4,18 +4,21 @@ from collections.abc import Iterable, Iterator, Sequence
 from datetime import tzinfo
 from typing import Any, Literal, Self, Unpack, overload
 
+from ._customer_schedules import schedule_for, schedules, unschedule_for
 from ._databases._outbox import TABLE
 from ._databases._sessions import watch_sessions
+from ._filter import JobFilter
 from ._message import Message, SendOptions
 from ._net._calls import Api
 from ._operations import In, JobCalls, Out, OutputReader, QueueCalls, Timeout
 from ._outbox_handle import OutboxHandle
 from ._output import OutputChunk
+from ._pages import NOT_GIVEN
 from ._queue_settings import QueueSettings, QueueUpdate
-from ._search import Members, find
+from ._search import count, erase, find, members, search
 from ._sets import SetCalls
 from ._settings import ClientOptions, Settings
-from ._status import FoundJob, JobStatus, SetStatus
+from ._status import CustomerSchedule, Erasure, FoundJob, JobCounts, JobStatus, SetStatus
 from ._worker import Handler, Worker, WorkOptions
 
 
@@ -116,9 +119,8 @@ class JobSet(SetCalls):
         It reads all kept jobs of the `queues`, with the right receive, and checks their type of result. By default, it reads
         every queue that it may. Members that have moved to a dead-letter queue are left out.
         """
-        members = Members(self, queues)
-        while (page := self._api.run(members.next_page())) is not None:
-            yield from page
+        for pages in self._api.run(members(self, queues)):
+            yield from pages
 
     def delete(self, *, cancel: bool = False) -> bool:
         """Deletes the set, which then never sends its job. Returns False if there was none.
@@ -196,6 +198,22 @@ class Queue(QueueCalls[In, Out]):
         """Deletes a schedule. Returns False if there was none."""
         return self._api.run(self._unschedule(name))
 
+    def schedule_for(self, id: str, cron: str, data: In, *, time_zone: str | tzinfo = "UTC", **options: Unpack[SendOptions]) -> None:
+        """Creates or replaces the schedule of one customer. The queue needs `max_schedules`, and the caller the permission send.
+
+        `id` has up to 128 bytes, and belongs to this queue. `cron` and `time_zone` are as for `schedule`.
+        The job has up to 1 KiB, and SendOptions except `at` and `set`. Give it the customer as its group, so that `erase` finds it.
+        """
+        self._api.run(schedule_for(self, id, cron, data, time_zone, options))
+
+    def unschedule_for(self, id: str) -> bool:
+        """Deletes a customer's schedule. Returns False if there was none. Jobs that it has sent stay."""
+        return self._api.run(unschedule_for(self, id))
+
+    def schedules(self, *, id: str = NOT_GIVEN, group: str = NOT_GIVEN) -> Iterator[CustomerSchedule]:
+        """Yields the customers' schedules in the order of their IDs, or only those with an `id` or a `group`. It needs receive."""
+        return iter(schedules(self, id, group))
+
     def create_set(self, name: str, data: In | None = None, *, exist_ok: bool = False, **options: Unpack[SendOptions]) -> JobSet:
         """Creates a set that sends `data` to this queue at its end, even if members have failed. By default, it only counts.
 
@@ -254,6 +272,25 @@ class Client:
         A queue with deduplicate_per_group is searched only if you give the `group`.
         """
         return self._api.run(find(self._api, key, group))
+
+    def jobs(self, **conditions: Unpack[JobFilter]) -> Iterator[FoundJob[Any]]:
+        """Yields the open and finished jobs that match a JobFilter, oldest first, from all queues with the permission receive.
+
+        It requests pages as you go on. A job that changes its state meanwhile is neither missed nor repeated.
+        """
+        return iter(search(self._api, conditions))
+
+    def count(self, **conditions: Unpack[JobFilter]) -> JobCounts:
+        """Counts what `jobs` yields for a JobFilter, by queue and state. It stops at 10,000, and then sets `more`."""
+        return self._api.run(count(self._api, conditions))
+
+    def erase(self, *, group: str, prefix: str = NOT_GIVEN) -> Erasure:
+        """Deletes the open jobs, finished jobs and customer schedules of a group, in all queues or those with a `prefix`.
+
+        It needs the permission manage, and is safe to repeat. If it must keep something, such as a compensation,
+        it deletes the rest, and then raises ErasureError.
+        """
+        return self._api.run(erase(self._api, group, prefix))
 
     def close(self) -> None:
         """Closes the idle connections. The client stays usable."""

@@ -2,7 +2,7 @@
 
 import json
 from collections.abc import Mapping
-from typing import Any, Literal
+from typing import Any, Literal, NamedTuple
 
 from ._option_names import with_option_names
 
@@ -72,6 +72,22 @@ class BatchError(FastQueueError):
     """Only some messages are stored. `jobs` has a handle or an error for each message, in their order."""
 
     jobs: list[Any]
+
+
+class Kept(NamedTuple):
+    """What an erasure has left in a queue. The `reason` names the remedy."""
+
+    queue: str
+    id: str
+    reason: str
+
+
+class ErasureError(FastQueueError):
+    """An erasure has deleted `jobs` and `schedules`, but not what is in `kept`. Remove the reasons, and erase again."""
+
+    jobs: int
+    schedules: int
+    kept: list[Kept]
 
 
 class JobFailedError(FastQueueError):

@@ -23,7 +23,7 @@ from ._output import OutputBuffer
 from ._reason import causes
 from ._sends import Sends
 from ._sets import note_follow_up
-from ._status import Compensates, SetCounts
+from ._status import Compensates, SetCounts, plain_attributes
 from ._step import OnRollback, StepOptions
 from ._steps import _waits
 from ._steps._call_items import OneItem
@@ -134,8 +134,7 @@ class Job(Generic[In]):
     @property
     def attributes(self) -> dict[str, str]:
         """Attributes with a type, which other producers can send, appear as their text or base64."""
-        given = {name: value for name, value in (self._message.get("Attributes") or {}).items() if name != META_ATTRIBUTE}
-        return {name: v if isinstance(v, str) else v.get("StringValue") or v.get("BinaryValue", "") for name, v in given.items()}
+        return plain_attributes(self._message.get("Attributes"))
 
     @property
     def attempt(self) -> int:
@@ -194,6 +193,15 @@ class Job(Generic[In]):
     @property
     def sent(self) -> datetime:
         return datetime.fromtimestamp(int(self._system("SentTimestamp") or 0) / 1000, UTC)
+
+    @property
+    def planned(self) -> datetime | None:
+        """The time for which a schedule has sent the job, or None for other jobs. A retry does not change it.
+
+        It has the UTC offset of the schedule's time zone, so `planned.date()` is the customer's day.
+        """
+        planned = self._message.get("Planned")
+        return datetime.fromisoformat(planned) if planned else None
 
     @property
     def cancelled(self) -> bool:

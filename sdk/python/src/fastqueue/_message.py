@@ -78,6 +78,12 @@ def zone_name(zone: str | tzinfo) -> str:
     return name
 
 
+def timestamp(name: str, value: object) -> str:
+    if not isinstance(value, datetime) or value.utcoffset() is None:
+        raise invalid(f"{name} must be a datetime with a time zone, such as datetime.now(UTC).")
+    return value.isoformat()
+
+
 def seconds(name: str, value: object) -> float:
     if isinstance(value, timedelta):
         value = value.total_seconds()
@@ -131,9 +137,7 @@ def _value(name: str, value: object) -> object:
     if name in ("delay", "keep"):
         return math.ceil(seconds(name, value))
     if name == "at":
-        if not isinstance(value, datetime) or value.utcoffset() is None:
-            raise invalid("at must be a datetime with a time zone, such as datetime.now(UTC).")
-        return value.isoformat()
+        return timestamp(name, value)
     if name == "priority":
         if isinstance(value, bool) or not isinstance(value, int):
             raise invalid(f"priority must be a whole number, but is {value!r}.")

@@ -1,117 +1,102 @@
-"""Finds jobs in several queues: by a key or an ID, or as the members of a set."""
+"""Finds jobs in several queues: by a key or an ID, by a filter, or as the members of a set. Also counts and erases them."""
 
 import re
-from collections import deque
+from collections import Counter
 from collections.abc import Mapping, Sequence
-from typing import Any, Generic
+from functools import partial
+from typing import Any, Final
 from urllib.parse import urlencode
 
-from ._errors import FastQueueError, InvalidError, invalid
+from ._errors import ErasureError, FastQueueError, Kept, invalid
+from ._filter import JobFilter, query_of
 from ._net._calls import Api, Call
 from ._operations import Out, QueueCalls
+from ._pages import Fields, Pages, condition, conditions
 from ._sets import SetCalls
-from ._status import FoundJob, JobStatus
-from ._values._codec import Codec
+from ._status import Erasure, FoundJob, JobCounts, JobStatus, plain_attributes
+from ._values._codec import untyped
 
 _ID = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
-_QUEUES_PER_PAGE = 100
-_JSON = Codec("payload")
+_ENDED: Final = ("finished", "dead")
 
 
-def _untyped(text: str) -> Any:
-    try:
-        return _JSON.decode(text)
-    except InvalidError:
-        return text
-
-
-def _found(peeked: Mapping[str, Any], name: str, queue: QueueCalls[Any, Out] | None = None) -> FoundJob[Any]:
+def _found(peeked: Mapping[str, Any], queue: QueueCalls[Any, Out] | None = None) -> FoundJob[Any]:
     result, text = None, peeked.get("Result")
     if queue and peeked["State"] == "done":
         result = queue._results.decode(text) if text else queue._results.missing()
     elif text:
-        result = _untyped(text)
+        result = untyped(text)
     return FoundJob(
         **vars(JobStatus._of(peeked)),
-        queue=name,
+        queue=peeked["Queue"],
         key=peeked.get("MessageDeduplicationId"),
         group=peeked.get("MessageGroupId"),
-        data=peeked["Body"] if queue and queue._payloads.is_text else _untyped(peeked["Body"]),
+        attributes=plain_attributes(peeked.get("Attributes")),
+        data=peeked["Body"] if queue and queue._payloads.is_text else untyped(peeked["Body"]),
         result=result,
     )
+
+
+def _get(api: Api, expect: str, query: Fields) -> Call[Fields]:
+    return api.request("GET", "/v1/jobs?" + urlencode(query), effect="none", expect=expect)
+
+
+def _jobs(api: Api, query: Fields) -> Pages[FoundJob[Any]]:
+    return Pages(api, query, partial(_get, api, "jobs"), lambda page: [_found(one) for one in page["jobs"]])
 
 
 def find(api: Api, key: str, group: str | None) -> Call[list[FoundJob[Any]]]:
     if not isinstance(key, str) or not key:
         raise invalid(f"find takes a key or an ID, but has {key!r}.")
-    queries = [{"key": key} | ({"group": group} if group else {})]
+    jobs = yield from _jobs(api, {"key": key} | ({"group": group} if group else {})).all()
     if _ID.fullmatch(key):  # many keys are UUIDs, too
-        queries.append({"id": key})
-    jobs: dict[tuple[str, str], FoundJob[Any]] = {}
-    for query in queries:
-        while True:
-            try:
-                page = yield from api.request("GET", "/v1/jobs?" + urlencode(query), effect="none", expect="jobs")
-            except FastQueueError as error:
-                if error.code == "invalid" and "id" in query:  # this UUID can be no ID
-                    break
-                raise
-            jobs.update(((one["Queue"], one["MessageId"]), _found(one, one["Queue"])) for one in page["jobs"])
-            if not page.get("next"):
-                break
-            query["after"] = page["next"]
-    return list(jobs.values())
-
-
-class Members(Generic[Out]):
-    """Reads the ended members of a set page by page. A set does not record their queues."""
-
-    def __init__(self, of: SetCalls, queues: Sequence[QueueCalls[Any, Out]]) -> None:
-        if not all(isinstance(queue, QueueCalls) for queue in queues):
-            raise invalid("jobs takes queues from client.queue(name).")
-        self._set, self._api = of, of._api
-        self._given = {queue.name: queue for queue in queues}
-        self._lists: deque[tuple[str, str]] | None = None  # the queues and states that are left
-        self._after: dict[str, str] = {}
-        self._forbidden: FastQueueError | None = None
-        self._has_found = False
-
-    def next_page(self) -> Call[list[FoundJob[Out]] | None]:
-        """Returns None at the end. A page can be empty."""
-        if self._lists is None:
-            yield from self._set._look()
-            self._lists = deque((yield from self._all_lists()))
-        if not self._lists:
-            if self._forbidden and not self._has_found:
-                raise self._forbidden
-            return None
-        name, state = self._lists[0]
-        fields = {"Action": "PeekMessage", "Filter": {"Set": self._set.name, "State": state}, **self._after}
         try:
-            page = yield from self._api.request("POST", f"/v1/queue/{name}", fields, effect="none", expect="Messages")
+            jobs += yield from _jobs(api, {"id": key}).all()
         except FastQueueError as error:
-            if self._given or error.code not in ("forbidden", "queue_not_found"):
+            if error.code != "invalid":  # this UUID can be no ID
                 raise
-            if error.code == "forbidden":
-                self._forbidden = error
-            page = {"Messages": []}
-        self._after = {"After": page["Next"]} if page.get("Next") else {}
-        if not self._after:
-            self._lists.popleft()
-        # The set has counted a dead letter as dead, whatever happens to it later.
-        jobs = [_found(one, name, self._given.get(name)) for one in page["Messages"] if not one.get("DeadLetterQueueSource")]
-        self._has_found |= bool(jobs)
-        return jobs
+    return list({(job.queue, job.id): job for job in jobs}.values())
 
-    def _all_lists(self) -> Call[list[tuple[str, str]]]:
-        states = ("finished", "dead")
-        if self._given:
-            return [(name, state) for name in self._given for state in states]
-        lists: list[tuple[str, str]] = []
-        query = {"details": "true", "limit": _QUEUES_PER_PAGE}
-        while True:
-            queues = (yield from self._api.request("GET", "/v1/queues?" + urlencode(query), effect="none", expect="queues"))["queues"]
-            lists += [(queue["name"], state) for queue in queues for state in states if queue.get(state)]
-            if len(queues) < _QUEUES_PER_PAGE:
-                return lists
-            query["after"] = queues[-1]["name"]
+
+def search(api: Api, given: JobFilter) -> Pages[FoundJob[Any]]:
+    return _jobs(api, query_of(given))
+
+
+def count(api: Api, given: JobFilter) -> Call[JobCounts]:
+    counts = JobCounts()
+    query = query_of(given) | {"count": "true"}
+    for page in (yield from Pages(api, query, partial(_get, api, "counts"), lambda page: [page]).all()):
+        counts.more = bool(page.get("more"))
+        for queue, states in page["counts"].items():
+            counts[queue] = dict(Counter(counts.get(queue)) + Counter(states))
+    return counts
+
+
+def erase(api: Api, group: str, prefix: str) -> Call[Erasure]:
+    query = {"group": condition("group", group), **conditions(prefix=prefix)}
+    pages = yield from Pages(api, query, partial(api.request, "POST", "/v1/erasures", expect="jobs"), lambda page: [page]).all()
+    erased = Erasure(sum(page.get("jobs", 0) for page in pages), sum(page.get("schedules", 0) for page in pages))
+    kept = [Kept(one["queue"], one.get("id", ""), one["reason"]) for page in pages for one in page.get("kept") or ()]
+    if not kept:
+        return erased
+    first = f"{kept[0].queue} {kept[0].id}".strip()
+    detail = f"The erasure is incomplete. Entry 1 of {len(kept)} in error.kept is {first}: {kept[0].reason}"
+    error = ErasureError(detail, code="erasure_incomplete")
+    error.jobs, error.schedules, error.kept = erased.jobs, erased.schedules, kept
+    raise error
+
+
+def members(of: SetCalls, queues: Sequence[QueueCalls[Any, Out]]) -> Call[list[Pages[FoundJob[Out]]]]:
+    """Returns the searches for the ended members of a set, which does not record their queues."""
+    if not all(isinstance(queue, QueueCalls) for queue in queues):
+        raise invalid("jobs takes queues from client.queue(name).")
+    yield from of._look()
+    given = {queue.name: queue for queue in queues}
+
+    def ended(page: Fields) -> list[FoundJob[Out]]:
+        """The set has counted a dead letter as dead, whatever happens to it later."""
+        return [_found(one, given.get(one["Queue"])) for one in page["jobs"] if not one.get("DeadLetterQueueSource")]
+
+    scopes = [{"queue": name} for name in given] or [{}]
+    queries = [scope | query_of({"set": of.name, "state": state}) for scope in scopes for state in _ENDED]
+    return [Pages(of._api, query, partial(_get, of._api, "jobs"), ended) for query in queries]

@@ -6,7 +6,8 @@ from dataclasses import dataclass, field, fields
 from datetime import datetime
 from typing import Any, Generic, Literal, Self, TypeVar
 
-from ._values._notes import with_notes
+from ._values._codec import untyped
+from ._values._notes import META_ATTRIBUTE, with_notes
 from ._values._step_value import without_classes
 from ._values._unsaved import unsaved_in
 
@@ -16,6 +17,11 @@ JobState = Literal["ready", "delayed", "leased", "dead", "done", "cancelled", "e
 
 def _time(text: str | None) -> datetime | None:
     return datetime.fromisoformat(text) if text else None
+
+
+def plain_attributes(shown: Mapping[str, Any] | None) -> dict[str, str]:
+    given = {name: value for name, value in (shown or {}).items() if name != META_ATTRIBUTE}
+    return {name: v if isinstance(v, str) else v.get("StringValue") or v.get("BinaryValue", "") for name, v in given.items()}
 
 
 def _saved(step: str | None, text: str | None, meta: str | None = None) -> Any:
@@ -163,7 +169,7 @@ class JobStatus:
 
     `steps`, `waiting` and `parent` are empty unless it has steps, or is a child job. Only a copy from a topic has a `topic`.
     `stop` and `restarts` show the calls of `handle.stop` and `job.restart`.
-    `rollback` is None unless the job has used on_rollback or commit. A compensation has `compensates`.
+    `rollback` is None unless the job has used on_rollback or commit. A compensation has `compensates`, and a scheduled job `planned`.
     """
 
     id: str
@@ -190,6 +196,7 @@ class JobStatus:
     restarts: int = 0
     rollback: Literal["held", "committing", "committed", "rolled_back"] | None = None
     compensates: Compensates | None = None
+    planned: datetime | None = None
 
     @property
     def rolled_back(self) -> bool:
@@ -226,24 +233,76 @@ class JobStatus:
             restarts=peeked.get("Restarts", 0),
             rollback=peeked.get("Rollback", {}).get("State"),
             compensates=Compensates._of(peeked),
+            planned=_time(peeked.get("Planned")),
         )
 
 
 @dataclass(frozen=True, kw_only=True)
 class FoundJob(JobStatus, Generic[Out]):
-    """A job from `client.find` or `set.jobs`, as it was at that moment.
+    """A job from `client.find`, `client.jobs` or `set.jobs`, as it was at that moment.
 
-    `waits_for`, `replaced_by`, `waiting`, `parent`, `topic`, `stop`, `restarts`, `rollback` and `compensates` are as in JobStatus.
-    For its `steps`, call `status` of its handle.
+    `waits_for`, `replaced_by`, `waiting`, `parent`, `topic`, `stop`, `restarts`, `rollback`, `compensates` and `planned`
+    are as in JobStatus. `attributes` include the inherited labels. For its `steps`, call `status` of its handle.
     """
 
     queue: str
     key: str | None
     group: str | None
+    attributes: dict[str, str] = field(default_factory=dict)
     data: Any
     """The payload as plain JSON, or as a str if it is text."""
     result: Out | None
     """None unless the job is done."""
+
+
+class JobCounts(dict[str, dict[str, int]]):
+    """The numbers of jobs by queue and state, such as {"shop.mail": {"done": 2}}. It has no entries for 0."""
+
+    more: bool = False
+    """True if the count has stopped at 10,000 jobs."""
+
+    @property
+    def total(self) -> int:
+        return sum(sum(states.values()) for states in self.values())
+
+
+@dataclass(frozen=True)
+class Erasure:
+    """How many jobs and customer schedules `client.erase` has deleted."""
+
+    jobs: int
+    schedules: int
+
+
+@dataclass(frozen=True, kw_only=True)
+class CustomerSchedule:
+    """A schedule of `schedule_for`. `next` and `last` are planned times, and `error` says why the last one has sent no job."""
+
+    id: str
+    cron: str
+    time_zone: str
+    data: Any
+    """The payload as plain JSON, or as a str if it is text."""
+    group: str | None
+    attributes: dict[str, str]
+    next: datetime | None
+    last: datetime | None
+    error: str | None
+
+    @classmethod
+    def _of(cls, shown: Mapping[str, Any], is_text: bool) -> Self:
+        message = shown["message"]
+        return cls(
+            id=shown["id"],
+            cron=shown["cron"],
+            time_zone=shown["time_zone"],
+            data=message["MessageBody"] if is_text else untyped(message["MessageBody"]),
+            group=message.get("MessageGroupId"),
+            attributes=plain_attributes(message.get("MessageAttributes")),
+            next=_time(shown.get("next")),
+            last=_time(shown.get("last")),
+            error=shown.get("error") or None,
+        )
 
 
 @dataclass(frozen=True)

@@ -16,6 +16,7 @@ from ._net._calls import Api
 from ._operations import In, QueueCalls, Sent
 from ._settings import Settings
 from ._test_run import FollowUp
+from ._values._codec import untyped
 from ._values._notes import META_ATTRIBUTE
 
 
@@ -31,18 +32,26 @@ class RecordedAction:
     """A signal with its `name` and `value` as plain JSON, a stop with its `reason`, or a cancel.
 
     `id` is set only if the handle has no `key`.
+    For schedule_for and unschedule_for, `id` is that of the schedule.
+    The first also has `cron`, `time_zone`, and the payload as `value`.
     """
 
     queue: str
     key: str | None
-    action: Literal["signal", "stop", "cancel"]
+    action: Literal["signal", "stop", "cancel", "schedule", "unschedule"]
     name: str = ""
     value: Any = None
     reason: str = ""
     id: str | None = None
+    cron: str = ""
+    time_zone: str = ""
 
 
 def _action_of(queue: str, fields: dict[str, Any]) -> RecordedAction:
+    if "id" in fields:
+        schedule = {name: fields[name] for name in ("id", "cron", "time_zone") if name in fields}
+        value = untyped(fields["message"]["MessageBody"]) if "message" in fields else None
+        return RecordedAction(queue, None, fields["Action"], value=value, **schedule)
     key, action, body = fields["MessageDeduplicationId"], fields["Action"], fields["MessageBody"]
     return RecordedAction(
         queue,
@@ -65,7 +74,7 @@ class Recording(Sequence[FollowUp]):
 
     @property
     def actions(self) -> list[RecordedAction]:
-        """The signals, stops and cancels so far. Those of via_outbox appear after the commit."""
+        """The signals, stops, cancels and changes of customer schedules so far. Those of via_outbox appear after the commit."""
         self._committed()
         return list(self._actions)
 
@@ -108,6 +117,7 @@ def recording() -> Iterator[Recording]:
     """Checks and records the sends of all threads during a `with` block, without a node or an outbox.
 
     It also records signals, stops and cancels. A direct one still reaches the node of a Client or of `bound`.
+    It only records schedule_for and unschedule_for, which returns True.
     """
     before, sent = QueueCalls._recording, Recording()
     QueueCalls._recording = sent

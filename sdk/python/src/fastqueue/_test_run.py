@@ -5,6 +5,7 @@ import json
 import sys
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
+from datetime import datetime
 from typing import Any, TypedDict, Unpack, cast
 from uuid import UUID
 
@@ -20,7 +21,7 @@ from ._engine._runners import _await, waiting_in
 from ._errors import invalid
 from ._job import Job
 from ._log_context import current_job
-from ._message import SendOptions, entry
+from ._message import SendOptions, entry, timestamp
 from ._operations import In, Out, QueueCalls
 from ._outcome import is_technical
 from ._reason import decision_of, describe
@@ -60,6 +61,8 @@ class RunOptions(TypedDict, total=False):
     """The value of `job.died_in`. Default: none."""
     topic: str
     """The value of `job.topic`. Default: none."""
+    planned: datetime
+    """The value of `job.planned`. It needs a time zone. Default: none."""
     compensates: Compensates | None
     """The value of `job.compensates`, as from the `compensations` of another run. Default: none."""
     key: str
@@ -187,6 +190,7 @@ def _message(body: str, options: RunOptions) -> dict[str, Any]:
         "Level": REQUIRED_LEVEL,
         "Uncounted": bool(errors) or "attempt" in options,
         "Topic": options.get("topic"),
+        "Planned": (planned := options.get("planned")) and timestamp("planned", planned),
         "Compensates": (compensates := options.get("compensates")) and as_delivered(compensates),
         "Attributes": entry(body, {"attributes": options.get("attributes")}).get("MessageAttributes"),
         "SystemAttributes": system,

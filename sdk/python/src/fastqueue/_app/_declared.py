@@ -1,12 +1,14 @@
 """What app.job, app.remote and app.topic return."""
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Mapping
+from datetime import tzinfo
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, Any, Unpack, cast
 
 from .._async_client import AsyncJobHandle, AsyncQueue
 from .._awaiting import watched
 from .._client import JobHandle, Queue
+from .._customer_schedules import schedule_for, schedules, unschedule_for
 from .._databases._on_commit import database_of
 from .._databases._outbox import TABLE, insert_async, send_to_outbox
 from .._databases._sessions import watch_sessions
@@ -15,8 +17,10 @@ from .._engine._handler import Handling, Middleware, TypedHandler
 from .._errors import FastQueueError, NotFoundError, invalid, missing_remote
 from .._job import Job
 from .._message import Message, SendOptions
-from .._net._calls import Api, Call
+from .._net._calls import Api, Call, T
 from .._operations import _NO_PAYLOAD, In, Out, QueueCalls, Sent, checked_name
+from .._pages import NOT_GIVEN
+from .._status import CustomerSchedule
 from .._values._codec import Codec
 from ._options import NEEDS_IF_EXISTS, Key
 from ._types import DEAD_ATTRIBUTES, AppHandling, Dead, payload_codec
@@ -70,7 +74,7 @@ class Declared(QueueCalls[In, Out]):
     def _label(self, name: str, data: In) -> str:
         return _text(f"{name} of {self.name}", self._given[name](data))
 
-    def _options(self, data: In, given: SendOptions, *, is_child: bool = False) -> SendOptions:
+    def _options(self, data: In, given: SendOptions, *, is_child: bool = False, for_customer: bool = False) -> SendOptions:
         options: Any = dict(given)
         for name in ("group",) if is_child else ("key", "group"):
             if name in self._given and options.get(name) is None:
@@ -84,7 +88,7 @@ class Declared(QueueCalls[In, Out]):
             if self._given.get("debounce") and given.get("delay") is None and given.get("at") is None:
                 options["delay"] = self._given["debounce"]
         if self._is_of_app and not is_child:
-            if "cron" in self._given and data is None and not options.get("key"):
+            if "cron" in self._given and data is None and not options.get("key") and not for_customer:  # customers share no key
                 options |= {"key": "cron", "if_exists": given.get("if_exists") or "ignore"}
             if options.get("key") and not options.get("if_exists"):
                 raise invalid(f"{self.name}: key needs if_exists. {NEEDS_IF_EXISTS}")
@@ -96,13 +100,16 @@ class Declared(QueueCalls[In, Out]):
     def _send_batch(
         self, entries: list[dict[str, Any]], before: int | None = None, key: str | None = None
     ) -> Call[list[Sent | FastQueueError]]:
+        return self._with_queue(partial(super()._send_batch, entries, before, key))
+
+    def _with_queue(self, call: Callable[[], Call[T]]) -> Call[T]:
         deployment = self._app._deployment
         if isinstance(self, Topic):
             self._app._import_jobs()  # a subscriber without a queue would miss the message
         if not self._is_remote and self.name not in deployment.ready():
             yield from deployment.before_send(self._api, self.name)
         try:
-            return (yield from super()._send_batch(entries, before, key))
+            return (yield from call())
         except NotFoundError as error:
             if error.code != "queue_not_found" or error.outcome == "unknown":
                 raise
@@ -110,7 +117,7 @@ class Declared(QueueCalls[In, Out]):
             raise missing_remote(self.name)
         deployment.ready().discard(self.name)
         yield from deployment.before_send(self._api, self.name)
-        return (yield from super()._send_batch(entries, before, key))
+        return (yield from call())
 
     def send(self, data: In = _NO_PAYLOAD, **options: Unpack[SendOptions]) -> JobHandle[Out]:
         """Like Queue.send, but it creates missing queues. SendOptions override the declared ones."""
@@ -162,6 +169,36 @@ class JobType(Declared[In, Out], TypedHandler):
     def job_async(self, key: Key | None = None, *, id: str | None = None, group: str | None = None) -> AsyncJobHandle[Out]:
         """Like job, with `key`, `id` and `group`, but you await the methods of the handle."""
         return AsyncJobHandle(self, id, False, None if id else _text("key", key), group)
+
+    def schedule_for(
+        self, id: str, cron: str, data: In = _NO_PAYLOAD, *, time_zone: str | tzinfo = "UTC", **options: Unpack[SendOptions]
+    ) -> None:
+        """Like Queue.schedule_for, with `data`, `time_zone` and SendOptions. As in `send`, the declared key and group apply."""
+        self._api.run(schedule_for(self, id, cron, data, time_zone, options))
+
+    @watched
+    async def schedule_for_async(
+        self, id: str, cron: str, data: In = _NO_PAYLOAD, *, time_zone: str | tzinfo = "UTC", **options: Unpack[SendOptions]
+    ) -> None:
+        """Like schedule_for, in any event loop."""
+        await self._api.run_async(schedule_for(self, id, cron, data, time_zone, options))
+
+    def unschedule_for(self, id: str) -> bool:
+        """Deletes a customer's schedule. Returns False if there was none."""
+        return self._api.run(unschedule_for(self, id))
+
+    @watched
+    async def unschedule_for_async(self, id: str) -> bool:
+        """Like unschedule_for, in any event loop."""
+        return await self._api.run_async(unschedule_for(self, id))
+
+    def schedules(self, *, id: str = NOT_GIVEN, group: str = NOT_GIVEN) -> Iterator[CustomerSchedule]:
+        """Like Queue.schedules, with `id` and `group`."""
+        return iter(schedules(self, id, group))
+
+    def schedules_async(self, *, id: str = NOT_GIVEN, group: str = NOT_GIVEN) -> AsyncIterator[CustomerSchedule]:
+        """Like schedules, with `id` and `group`, for `async for`."""
+        return aiter(schedules(self, id, group))
 
     def __call__(self, job: Job[In]) -> Any:
         if not (isinstance(job, list) if "batch" in self._given else hasattr(job, "data")):

@@ -45,7 +45,7 @@ def django_transactions() -> list[Any]:
 
 
 def check_send(queue: str, action: str | None = None) -> None:
-    """The action is "signal", "stop" or "cancel". A commit hook is correct, even if another database has yet to commit."""
+    """The action is the method, if it is no send. A commit hook is correct, even if another database has yet to commit."""
     watch_sessions()
     if is_immediate.get():
         return
@@ -57,7 +57,9 @@ def check_send(queue: str, action: str | None = None) -> None:
     else:
         return
     advice = f"Use send_on_commit or send_to_outbox, with using={using}"
-    if action:
+    if action in ("schedule_for", "unschedule_for"):
+        action, advice = f"call of {action}", "Call it after the commit, as with Django's transaction.on_commit"
+    elif action:
         advice = f"Call it after the commit, as send_on_commit does for a job, or use via_outbox(using={using}).{action}"
     refuse(queue, f"a {action or 'send'} inside a transaction would take effect before the commit, and stay after a rollback. {advice}")
 
