@@ -15,7 +15,19 @@ from conftest import PATIENCE
 from sqlalchemy import create_engine, text
 from sqlalchemy.orm import Session
 
-from fastqueue import App, AuthError, Client, ConflictError, InTransactionError, InvalidError, Job, JobType, NotFoundError, immediately, testing
+from fastqueue import (
+    App,
+    AuthError,
+    Client,
+    ConflictError,
+    InTransactionError,
+    InvalidError,
+    Job,
+    JobType,
+    NotFoundError,
+    immediately,
+    testing,
+)
 
 Connect = Callable[..., Any]
 DAY = timedelta(days=1)
