@@ -116,6 +116,15 @@ func TestConsoleManagesCustomerSchedules(t *testing.T) {
 	v.open(page, "do=delete-queue&queue=q&confirmed=yes", 400, "It also deletes 51 customer schedules.")
 }
 
+func TestConsoleCommandsDoNotTakeAScheduleIDForAFlag(t *testing.T) {
+	a := newCustomerAPI(t)
+	v := a.browserOfAda("manage *")
+	const page = "/console/queue/schedules?name=q"
+	v.open(page, "do=delete-customer-schedule&queue=q&id=ada", 200, "customer delete q ada")
+	v.open(page, "do=delete-customer-schedule&queue=q&id=-h", 200, " -- q -h<")
+	v.open(page, "do=create-customer-schedule&queue=q&id=-h", 200, " -- q -h<")
+}
+
 func TestConsoleChangesLabels(t *testing.T) {
 	a := newCustomerAPI(t)
 	v := a.browserOfAda("manage *")

@@ -3,6 +3,8 @@ package console
 import (
 	"net/http"
 	"net/url"
+	"slices"
+	"strings"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
@@ -82,7 +84,7 @@ func createCustomerSchedule(a *action) error {
 	body["id"], body["message"] = id, m
 	a.Title, a.Button = "New customer schedule in "+queue, "Create the schedule"
 	a.done.Text, a.next = id+" is created", link("/queue/schedules", "name", queue, "id", id)
-	command := append([]string{"schedule", "customer", "set", queue, id, "--body", text}, flags...)
+	command := customerScheduleCommand("set", queue, id, append(flags, "--body", text)...)
 	a.sends(http.MethodPost, apiPath("queues", queue)+"/schedules", body, command...)
 
 	var same customerSchedules // a user who may not read them can still create one
@@ -97,6 +99,15 @@ func deleteCustomerSchedule(a *action) error {
 	a.Title, a.Button, a.Cancel, a.Danger = "Delete the schedule "+id+"?", "Delete "+id, "Keep it", true
 	a.Text, a.done.Text = "Jobs that it has sent stay in "+queue+".", id+" is deleted"
 	path := apiPath("queues", queue) + "/schedules?id=" + url.QueryEscape(id)
-	a.sends(http.MethodDelete, path, nil, "schedule", "customer", "delete", queue, id)
+	a.sends(http.MethodDelete, path, nil, customerScheduleCommand("delete", queue, id)...)
 	return nil
+}
+
+// customerScheduleCommand returns a command in which even an ID such as "-h" is no flag.
+func customerScheduleCommand(verb, queue, id string, flags ...string) []string {
+	command := []string{"schedule", "customer", verb}
+	if strings.HasPrefix(id, "-") {
+		return slices.Concat(command, flags, []string{"--", queue, id})
+	}
+	return slices.Concat(command, []string{queue, id}, flags)
 }
