@@ -124,7 +124,8 @@ class SearchTest {
 
   @Test
   void searchCountAndErasureContinueBehindManyOtherJobs() {
-    orders.sendMany(Collections.nCopies(15_000, "other"), o -> o.delay(HOUR).group("others"));
+    // Their group contains the text, so the node must examine each of them, which fills a page.
+    orders.sendMany(Collections.nCopies(15_000, "other"), o -> o.delay(HOUR).group("unknown"));
     List<String> own = IntStream.range(0, 250).mapToObj(i -> "own " + i).toList();
     orders.sendMany(own, o -> o.delay(HOUR).group("c17"));
     Consumer<JobFilter> byText = f -> f.text("own");
@@ -140,7 +141,7 @@ class SearchTest {
         new JobCounts(Map.of("shop.orders", Map.of(DELAYED, 10_000L)), 10_000, true),
         client.count(f -> {}));
     assertEquals(new Erasure(250, 0), client.erase("c17"));
-    assertEquals(new Erasure(15_000, 0), client.erase("others"));
+    assertEquals(new Erasure(15_000, 0), client.erase("unknown"));
     assertFinds(f -> {});
   }
 
