@@ -82,8 +82,12 @@ func (r *runner) newCommandOutput(d *client.Delivery) (*commandOutput, error) {
 	case r.keepOutput && !r.result:
 		targets = append(targets, tee{&wholeCharacters{to: d.Output()}, o.stdout})
 	}
-	for _, to := range targets {
-		pipe, err := newOutputPipe(to)
+	for i, to := range targets {
+		later := to
+		if i > 0 && o.result != nil { // what a daemon prints later is no part of the result
+			later = tee{o.stdout}
+		}
+		pipe, err := newOutputPipe(to, later)
 		if err != nil {
 			o.end(context.Background(), nil, false)
 			return nil, err
@@ -100,7 +104,7 @@ func (r *runner) newCommandOutput(d *client.Delivery) (*commandOutput, error) {
 // standard error, a blocked log collector delays the job by at most reasonTime.
 func (o *commandOutput) end(ctx context.Context, hurry <-chan struct{}, hasFailed bool) {
 	for i, pipe := range o.pipes {
-		if i > 0 && o.result != nil { // what a daemon prints later is no part of the result
+		if i > 0 && o.result != nil {
 			pipe.end(lastOutput)
 		} else {
 			pipe.end(lateOutput)

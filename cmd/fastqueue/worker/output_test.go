@@ -3,13 +3,18 @@ package worker
 import (
 	"bytes"
 	"context"
+	"io"
+	"os"
 	"os/exec"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
 	"unicode/utf8"
+
+	"github.com/spf13/cobra"
 
 	"github.com/fastqueue/fastqueue/client"
 )
@@ -34,7 +39,7 @@ func TestResultIsCompleteAndBounded(t *testing.T) {
 	for _, size := range []int{0, client.MaxResultBytes, 20 * client.MaxResultBytes} {
 		var printed bytes.Buffer
 		o := &resultOutput{otherwise: &printed}
-		pipe, err := newOutputPipe(tee{o})
+		pipe, err := newOutputPipe(tee{o}, nil)
 		must(t, err)
 		child, err := syscall.Dup(int(pipe.file.Fd()))
 		must(t, err)
@@ -65,7 +70,7 @@ func TestTwoStreamsDoNotSplitACharacter(t *testing.T) {
 // A filter that adds timestamps gets the last lines only when the command exits.
 func TestOutputOfSlowFilterIsComplete(t *testing.T) {
 	var text strings.Builder
-	pipe, err := newOutputPipe(tee{&text})
+	pipe, err := newOutputPipe(tee{&text}, nil)
 	must(t, err)
 	filter := exec.Command("sh", "-c", "for line in 1 2 3 4 5 6 7 8; do echo $line; sleep 0.05; done")
 	filter.Stdout = pipe.file
@@ -88,7 +93,7 @@ func TestDaemonThatKeepsPrintingDoesNotHoldAnEndedJob(t *testing.T) {
 		if lines++; lines == 3 {
 			cancel()
 		}
-	})})
+	})}, nil)
 	must(t, err)
 	daemon := exec.Command("sh", "-c", "while echo line; do sleep 0.05; done")
 	daemon.Stdout = pipe.file
@@ -103,4 +108,58 @@ type writerFunc func()
 func (f writerFunc) Write(p []byte) (int, error) {
 	f()
 	return len(p), nil
+}
+
+// daemonOf returns a copy of the pipe's file, as a process in the background would keep it.
+func daemonOf(t *testing.T, pipe *outputPipe) *os.File {
+	descriptor, err := syscall.Dup(int(pipe.file.Fd()))
+	must(t, err)
+	daemon := os.NewFile(uintptr(descriptor), "daemon")
+	t.Cleanup(func() { daemon.Close() })
+	return daemon
+}
+
+// With --keep-output, the job still waits for standard error when its result is complete.
+func TestLateOutputOfDaemonIsNoPartOfTheResult(t *testing.T) {
+	t.Parallel()
+	r := &runner{c: &cobra.Command{}, result: true}
+	r.c.SetOut(io.Discard)
+	o, err := r.newCommandOutput(&client.Delivery{SystemAttributes: map[string]string{"KeepSeconds": "60"}})
+	must(t, err)
+	o.isRequired = true
+	daemonOf(t, o.pipes[0])
+	stdout := daemonOf(t, o.pipes[1])
+	_, err = io.WriteString(o.stdout, "result")
+	must(t, err)
+	var daemon sync.WaitGroup
+	daemon.Go(func() {
+		<-o.pipes[1].complete
+		_, err = stdout.WriteString("listening on port 80")
+	})
+	o.end(t.Context(), nil, false)
+	daemon.Wait()
+	must(t, err)
+	if result, err := o.result.take(nil); result != "result" || err != nil {
+		t.Errorf("the result is %q, with the error %v", result, err)
+	}
+}
+
+// The job can reach its time limit while it waits for one pipe, when the other is already complete.
+func TestDaemonCanPrintAfterTheEndOfItsJob(t *testing.T) {
+	t.Parallel()
+	printed := make(chan struct{})
+	pipe, err := newOutputPipe(nil, tee{writerFunc(func() { close(printed) })})
+	must(t, err)
+	daemon := daemonOf(t, pipe)
+	pipe.end(0)
+	<-pipe.complete
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	for range 50 { // select chooses at random
+		pipe.await(ctx, nil)
+	}
+	time.Sleep(3 * lastOutput)
+	_, err = daemon.WriteString("x") // a closed pipe would end a real daemon with SIGPIPE
+	must(t, err)
+	<-printed
 }

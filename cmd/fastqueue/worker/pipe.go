@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"sync/atomic"
+	"sync"
 	"syscall"
 	"time"
 	"unicode/utf8"
@@ -28,10 +28,14 @@ const (
 type outputPipe struct {
 	file, reader *os.File      // the command writes to file
 	complete     chan struct{} // closed after end, when all output of the command is copied
-	latest       atomic.Pointer[time.Time]
+
+	mu     sync.Mutex
+	latest time.Time // when children can add no more output; zero while the command runs
+	isOver bool      // that time or quietTime has passed, so the reader must get no further deadline
 }
 
-func newOutputPipe(to tee) (*outputPipe, error) {
+// newOutputPipe copies the output to one writer until it is complete, and then to another.
+func newOutputPipe(to, later tee) (*outputPipe, error) {
 	r, w, err := os.Pipe()
 	if err != nil {
 		return nil, fmt.Errorf("output of the command: %w", err)
@@ -41,11 +45,11 @@ func newOutputPipe(to tee) (*outputPipe, error) {
 		defer r.Close()
 		// On a busy machine, the last output can still be in the pipe after the deadline.
 		if _, err := io.Copy(to, p); errors.Is(err, os.ErrDeadlineExceeded) {
-			_ = r.SetReadDeadline(time.Time{})
+			p.clearDeadline()
 			_, _ = io.Copy(to, io.LimitReader(unread{r}, maxPipeBytes))
 		}
 		close(p.complete)
-		_, _ = io.Copy(to, r)
+		_, _ = io.Copy(later, r)
 	}()
 	return p, nil
 }
@@ -53,7 +57,9 @@ func newOutputPipe(to tee) (*outputPipe, error) {
 // end tells the pipe that its command has exited, and for how long its children may add output.
 func (p *outputPipe) end(patience time.Duration) {
 	p.file.Close()
-	p.latest.Store(new(time.Now().Add(patience)))
+	p.mu.Lock()
+	p.latest = time.Now().Add(patience)
+	p.mu.Unlock()
 	p.setDeadline()
 }
 
@@ -70,9 +76,19 @@ func (p *outputPipe) await(ctx context.Context, hurry <-chan struct{}) {
 }
 
 func (p *outputPipe) setDeadline() {
-	if latest := p.latest.Load(); latest != nil {
-		_ = p.reader.SetReadDeadline(time.Now().Add(min(quietTime, time.Until(*latest)))) // it fails if the copy has ended
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !p.latest.IsZero() && !p.isOver {
+		_ = p.reader.SetReadDeadline(time.Now().Add(min(quietTime, time.Until(p.latest)))) // it fails if the copy has ended
 	}
+}
+
+// clearDeadline keeps the pipe open for the children, because a write to a closed pipe would kill them.
+func (p *outputPipe) clearDeadline() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.isOver = true
+	_ = p.reader.SetReadDeadline(time.Time{})
 }
 
 // Read implements io.Reader.
