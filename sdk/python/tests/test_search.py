@@ -7,8 +7,10 @@ from typing import Any
 
 import pytest
 from conftest import PATIENCE, eventually
+from sqlalchemy import create_engine, text
+from sqlalchemy.orm import Session
 
-from fastqueue import App, AsyncClient, AuthError, Client, Erasure, ErasureError, InvalidError, Job, Queue, testing
+from fastqueue import App, AsyncClient, AuthError, Client, Erasure, ErasureError, InTransactionError, InvalidError, Job, Queue, testing
 
 Connect = Callable[..., Any]
 AWKWARD = "a&prefix=b/../ü+%2F#?"
@@ -100,6 +102,19 @@ def test_erase(connect: Connect, queue: Queue[Any, Any], fastqueue_client: Clien
     assert client.count(group=AWKWARD) == {"jobs": {"cancelled": 1}}
     assert [client.erase(group=AWKWARD) for _ in range(2)] == [Erasure(1, 0), Erasure(0, 0)]
     assert [job.group for job in client.jobs()] == [one.group for one in mail.schedules()] == ["other"]
+
+
+def test_transaction_refuses_an_erasure(queue: Queue[Any, Any], fastqueue_client: Client) -> None:
+    sent, engine = queue.send(1, group="c17"), create_engine("sqlite://")
+    with Session(engine) as session:
+        session.execute(text("CREATE TABLE users (id)"))
+        session.execute(text("DELETE FROM users"))
+        with pytest.raises(InTransactionError, match=r"erase inside a transaction.*after the commit"):
+            fastqueue_client.erase(group="c17")
+        assert sent.status().state == "ready"
+        session.commit()
+        assert fastqueue_client.erase(group="c17").jobs == 1
+    engine.dispose()
 
 
 def test_labels_tell_the_story_of_an_order(connect: Connect, fastqueue_client: Client) -> None:

@@ -7,6 +7,7 @@ from functools import partial
 from typing import Any, Final
 from urllib.parse import urlencode
 
+from ._databases._transactions import check_send
 from ._errors import ErasureError, FastQueueError, Kept, invalid
 from ._filter import JobFilter, query_of
 from ._net._calls import Api, Call
@@ -74,6 +75,7 @@ def count(api: Api, given: JobFilter) -> Call[JobCounts]:
 
 def erase(api: Api, group: str, prefix: str) -> Call[Erasure]:
     query = {"group": condition("group", group), **conditions(prefix=prefix)}
+    check_send(query.get("prefix", "") + "*", "erase")
     pages = yield from Pages(api, query, partial(api.request, "POST", "/v1/erasures", expect="jobs"), lambda page: [page]).all()
     erased = Erasure(sum(page.get("jobs", 0) for page in pages), sum(page.get("schedules", 0) for page in pages))
     kept = [Kept(one["queue"], one.get("id", ""), one["reason"]) for page in pages for one in page.get("kept") or ()]

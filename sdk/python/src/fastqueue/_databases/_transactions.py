@@ -57,7 +57,7 @@ def check_send(queue: str, action: str | None = None) -> None:
     else:
         return
     advice = f"Use send_on_commit or send_to_outbox, with using={using}"
-    if action in ("schedule_for", "unschedule_for"):
+    if action in ("schedule_for", "unschedule_for", "erase"):
         action, advice = f"call of {action}", "Call it after the commit, as with Django's transaction.on_commit"
     elif action:
         advice = f"Call it after the commit, as send_on_commit does for a job, or use via_outbox(using={using}).{action}"
