@@ -27,6 +27,19 @@ test("a schedule is created, replaced, listed and deleted", async ({ expect }) =
   expect(await collect(remote.schedules())).toMatchObject([{ id: "17" }]);
 });
 
+test("a job type has no schedules before its queue exists, and needs no payload", async ({ expect }) => {
+  const digest = appWith().job("digest", { maxSchedules: 1, payload: z.null() }, nothing);
+  expect(await collect(digest.schedules())).toEqual([]);
+  expect((await failure(collect(appWith().remote(digest.name).schedules()))).code).toBe("queue_not_found");
+  await digest.scheduleFor("a", cron, undefined); // as in a send
+  expect(await collect(digest.schedules())).toMatchObject([{ id: "a", data: null }]);
+});
+
+test("a key needs ifExists, even if the job type has its own cron", async ({ expect }) => {
+  const digest = appWith().job("digest", { maxSchedules: 1, cron }, nothing);
+  expect((await failure(digest.scheduleFor("a", cron, null, { key: "a" }))).message).toContain("a key needs ifExists");
+});
+
 test("a plain queue lists all pages, and payloads keep their types", async ({ expect }) => {
   const queue = await newQueue({ maxSchedules: 2000 });
   const since = new Date(0);

@@ -224,9 +224,10 @@ export class AppJob<In = unknown, Out = unknown, Sent = In> extends Declared<In,
   async scheduleFor(id: ScheduleId, cron: string, data: Sent, options: ScheduleOptions = {}): Promise<void> {
     const { send, ...schedule } = checkSchedule(id, cron, options);
     // The key of the job type's own cron would let one customer's job suppress all others.
-    const all = this.options.cron ? send : this.optionsFor(data, send);
-    if (recordings.size === 0) return await this.sendWith((queue) => queue.scheduleFor(id, cron, data, { ...options, ...all }));
-    const job = { ...(await toEntry(this.payload, data, all)), [origin]: { target: this, options: all } };
+    const all = this.options.cron && send.key == null ? send : this.optionsFor(data, send);
+    const payload = (data ?? null) as Sent;
+    if (recordings.size === 0) return await this.sendWith((queue) => queue.scheduleFor(id, cron, payload, { ...options, ...all }));
+    const job = { ...(await toEntry(this.payload, payload, all)), [origin]: { target: this, options: all } };
     addToRecordings({ queue: this.name, action: "schedule", ...schedule, job: describeSent(job) });
   }
 
@@ -237,8 +238,12 @@ export class AppJob<In = unknown, Out = unknown, Sent = In> extends Declared<In,
   }
 
   /** Yields the schedules from `scheduleFor` in the order of their IDs. This needs the `receive` permission. */
-  schedules(filter: ScheduleFilter = {}): AsyncGenerator<CustomerSchedule<Sent>, void> {
-    return this.queue.schedules(filter);
+  async *schedules(filter: ScheduleFilter = {}): AsyncGenerator<CustomerSchedule<Sent>, void> {
+    try {
+      yield* this.queue.schedules(filter);
+    } catch (error) {
+      if (this.kind === "remote" || !hasCode(error, "queue_not_found")) throw error; // otherwise the first write creates the queue
+    }
   }
 }
 
