@@ -123,6 +123,7 @@ var intendedBreaks = []intendedBreak{
 			chartTest: {"Pod fastqueue-restore .containers[restore].args[] = --paused"}, // now the default
 		},
 	},
+	{changelog: "A set's `jobs` yields the members in the order of their sends"},
 	{changelog: "`find --group` also lists finished jobs"},
 	{changelog: "An edit no longer starts a scheduled or snoozed job"},
 	{changelog: "A stop no longer cancels a compensation"},
