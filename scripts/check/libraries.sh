@@ -2,7 +2,7 @@
 # The steps that run the own checks of the libraries for Python, TypeScript and Java.
 
 # The next two steps run the linter, the type checker and the quick tests of a library. They also check the programs in these folders.
-library_users=(systemtest/{bench,compatibility,libraries,soak}/testdata scripts/compare/libraries docs/examples/shop)
+library_users=(systemtest/{bench,compatibility,libraries,soak}/testdata scripts/compare/libraries{,/apps} docs/examples/shop)
 
 step_python() {
   locked need_python

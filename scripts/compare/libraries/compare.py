@@ -120,7 +120,7 @@ def main(comparison: Comparison) -> None:
         report.write(HERE.parents[2] / "docs/benchmarks.md", comparison.name, text)
 
 
-def run(comparison: Comparison) -> None:
+def run(comparison: Comparison, main: Callable[[Comparison], None] = main) -> None:
     for stop in signal.SIGINT, signal.SIGTERM, signal.SIGHUP:
         signal.signal(stop, lambda number, _: sys.exit(128 + number))  # ends the processes and removes the data
     try:

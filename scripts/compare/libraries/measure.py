@@ -8,8 +8,8 @@ A contender is a program that runs in an empty directory, with the variables of 
 
 import tempfile
 import time
-from collections.abc import Callable, Sequence
-from contextlib import AbstractContextManager
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import AbstractContextManager, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -39,12 +39,19 @@ class Result:
 
 def measure(row: Row, jobs: int, parent: Path) -> Result:
     """Starts a new server, fills its queue, and measures how a worker empties it, or how the producer fills it."""
+    with new_server(row, parent) as (server, directory):
+        return fill_and_empty(row, jobs, server, directory)
+
+
+@contextmanager
+def new_server(row: Row, parent: Path) -> Iterator[tuple[Server, Path]]:
+    """Runs the server of a row in a temporary directory, and adds the end of the log to any error."""
     with tempfile.TemporaryDirectory(prefix="fastqueue-compare-", dir=parent) as name:
         directory = Path(name)
         (directory / "log").touch()
         try:
             with row.server(directory) as server:
-                return fill_and_empty(row, jobs, server, directory)
+                yield server, directory
         except Exception as error:
             log = (directory / "log").read_text(errors="replace")
             raise Failure(f"{log[-4000:]}\n{row.title}: {error}") from error

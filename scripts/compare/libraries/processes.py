@@ -19,16 +19,19 @@ class Failure(Exception):
 
 
 @contextmanager
-def started(command: Sequence[str], directory: Path, variables: Mapping[str, str], user: str | None = None) -> Iterator[Process]:
-    """Runs a program in a process group of its own. It appends its output to the file "log" of the directory."""
+def started(
+    command: Sequence[str], directory: Path, variables: Mapping[str, str], user: str | None = None, *, pipes: bool = False
+) -> Iterator[Process]:
+    """Runs a program in a process group of its own. It appends its output to the file "log" of the directory, or with pipes its errors."""
     # Settings of the user must not lead a program to another cluster or broker.
     inherited = {
         name: value for name, value in os.environ.items() if not name.startswith(("FASTQUEUE_", "CELERY_", "ABSURD_", "DBOS", "PG"))
     }
     environment = {**inherited, "XDG_CONFIG_HOME": str(directory), **variables}
     with (directory / "log").open("ab") as log:
+        stdin, stdout = (subprocess.PIPE, subprocess.PIPE) if pipes else (subprocess.DEVNULL, log.fileno())
         process = subprocess.Popen(
-            command, cwd=directory, env=environment, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True, user=user
+            command, cwd=directory, env=environment, stdin=stdin, stdout=stdout, stderr=log, start_new_session=True, user=user
         )
     try:
         yield process
@@ -67,5 +70,11 @@ def cpu_seconds(processes: Sequence[Process]) -> float:
         """The child processes of FastQueue's workers have groups of their own."""
         return pid in all_fields and (int(all_fields[pid][2]) in groups or belongs(int(all_fields[pid][1])))
 
-    ticks = sum(sum(map(int, fields[11:15])) for pid, fields in all_fields.items() if belongs(pid))  # utime to cstime
-    return ticks / os.sysconf("SC_CLK_TCK")
+    seconds = 0.0
+    for pid in filter(belongs, all_fields):
+        utime, stime, cutime, cstime = (int(ticks) / os.sysconf("SC_CLK_TCK") for ticks in all_fields[pid][11:15])
+        own = utime + stime
+        with suppress(OSError):
+            own = time.clock_gettime(~pid << 3 | 2)  # as clock_getcpuclockid names it; ticks are too coarse for short loads
+        seconds += own + cutime + cstime
+    return seconds

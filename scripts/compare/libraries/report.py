@@ -33,6 +33,21 @@ def table(title: str, rows: Mapping[str, Sequence[Result]]) -> str:
     return "\n".join(lines)
 
 
+def matrix(title: str, rows: Mapping[str, Mapping[str, Sequence[Result]]]) -> str:
+    """Returns the medians of each operation, with a column for each contender."""
+    columns = list(dict.fromkeys(name for row in rows.values() for name in row))
+    lines = [f"| {title} | {' | '.join(columns)} |", "|---|" + "--:|" * len(columns)]
+    for operation, row in rows.items():
+        lines.append(f"| {operation} | {' | '.join(cell(row[name]) if name in row else '' for name in columns)} |")
+    return "\n".join(lines)
+
+
+def cell(results: Sequence[Result]) -> str:
+    client = median(result.client_cpu_seconds for result in results) * 1e6
+    server = median(result.server_cpu_seconds for result in results) * 1e6
+    return f"{median(result.jobs_per_second for result in results):,.0f} ({client:,.0f} + {server:,.0f})"
+
+
 def machine(directory: Path) -> str:
     """Describes the hardware and the disk of the directory."""
     file_system, device = output("df", "--output=fstype,source", str(directory)).splitlines()[1].split(maxsplit=1)

@@ -35,4 +35,4 @@ install() {
 
 install >&2
 postgres=$(compgen -G '/usr/lib/postgresql/*/bin' | tail -n 1 || true) # Debian keeps it out of the PATH
-PATH=$here/.venv/bin:${postgres:+$postgres:}$PATH exec python "$here/compare.py" "$@"
+PATH=$here/.venv/bin:${postgres:+$postgres:}$PATH exec python "$here/${COMPARISON:-compare.py}" "$@"

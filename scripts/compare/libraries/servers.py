@@ -36,6 +36,7 @@ def redis_server(appendfsync: str, directory: Path) -> Iterator[Server]:
             counts = client.pipeline()
             counts.llen("bull:jobs:wait").llen("bull:jobs:active")  # BullMQ
             counts.llen("jobs").hlen("unacked")  # Celery
+            counts.hlen("dramatiq:jobs.msgs")
             return int(sum(counts.execute()))
 
         wait_until("Redis listens", lambda: listens(port), [process])
