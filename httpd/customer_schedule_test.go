@@ -37,6 +37,7 @@ func TestCustomerSchedules(t *testing.T) {
 	a.expect("GET", digestSchedules+"?group=other", "", 200, `{"schedules":[]}`)
 
 	a.node.advance(48 * time.Hour)
+	a.token = a.adminToken()
 	a.expect("POST", digestSchedules, digestFor("ada", `,"time_zone":"Asia/Tokyo"`), 200, ada) // it stays due
 	a.wantIn("DELETE", "/v1/queues/q/if-unused", "", 409, `"code":"queue_in_use"`)
 	for _, existed := range []string{"true", "false"} {
