@@ -29,10 +29,11 @@ type treeWitness struct {
 type treeJob struct {
 	number, parent uint64
 	queue          string
+	staysDead      bool // it has died after a call, so it outlasts its parent
 }
 
 // boundChildrenRound checks that no descendant of a job runs or stays after the end of that job and
-// the timers that follow, and that all other jobs stay.
+// the timers that follow, except for a dead one with steps, and that all other jobs stay.
 func boundChildrenRound(t *rapid.T) {
 	w := &treeWitness{witness: newWitness(t, nil), ended: map[uint64]bool{}}
 	for _, name := range flowQueues {
@@ -47,7 +48,7 @@ func boundChildrenRound(t *rapid.T) {
 		}
 		w.pass(one(t, "pause", []int64{0, 300, 4_000}))
 		for _, job := range w.jobs { // parents come before their children
-			w.ended[job.number] = w.ended[job.number] || w.ended[job.parent]
+			w.ended[job.number] = w.ended[job.number] || w.ended[job.parent] && !job.staysDead
 			if got := w.look(job.queue, job.number); (got == nil || got.State > dead) != w.ended[job.number] {
 				t.Fatalf("%+v is {%v}; it or an ancestor has ended: %t", job, got, w.ended[job.number])
 			}
@@ -76,7 +77,7 @@ func (w *treeWitness) run(queue string) {
 		w.apply(send(queue, 1))
 		return
 	}
-	job := &treeJob{d.Number, d.Message.Parent.GetNumber(), queue}
+	job := &treeJob{number: d.Number, parent: d.Message.Parent.GetNumber(), queue: queue}
 	if w.ended[job.parent] {
 		w.t.Fatalf("job %d runs after the end of its parent %d", job.number, job.parent)
 	}
@@ -91,7 +92,7 @@ func (w *treeWitness) run(queue string) {
 		children := send("", draw(w.t, "children", 1, 4)).GetSendMessage().Messages
 		r.Wait = &fsmpb.Wait{Kind: callEntry, Name: fmt.Sprint(d.Delivery), Queue: to, Children: children}
 	case "die":
-		r.Dead = true
+		r.Dead, job.staysDead = true, w.look(queue, job.number).StepCount > 0
 	case "move":
 		r.Queue, job.queue = to, to
 	case "finish":
