@@ -56,6 +56,10 @@ func (m *model) inherit(kind string, q *modelQueue, x *modelMessage, to *modelQu
 	if x == nil {
 		return n
 	}
+	if kind == "a copy" && n.Group == "" && slices.Contains(q.settings.Labels, "group") && slices.Contains(to.settings.Labels, "group") {
+		n = proto.CloneOf(n)
+		n.Group = x.group
+	}
 	for _, a := range contentOf(x.content).Attributes {
 		content := contentOf(n.Content)
 		isShared := a.Name != "group" && slices.Contains(q.settings.Labels, a.Name) && slices.Contains(to.settings.Labels, a.Name)
@@ -72,6 +76,12 @@ func (m *model) inherit(kind string, q *modelQueue, x *modelMessage, to *modelQu
 		}
 	}
 	return n
+}
+
+// sharedLabels returns a queue with only the labels that a topic and its subscriber both name.
+func sharedLabels(topic, q *modelQueue) *modelQueue {
+	isOther := func(label string) bool { return !slices.Contains(topic.settings.Labels, label) }
+	return &modelQueue{settings: &fsmpb.QueueSettings{Labels: slices.DeleteFunc(slices.Clone(q.settings.Labels), isOther)}}
 }
 
 func (m *model) setLabels(q *modelQueue, labels []string) {

@@ -99,7 +99,7 @@ func (s *speaker) settings(t *rapid.T, name string) *fsmpb.QueueSettings {
 		return o
 	}
 	return &fsmpb.QueueSettings{
-		Topic: 1, Fifo: o.Fifo, DeduplicationWindowS: max(1, o.DeduplicationWindowS),
+		Topic: 1, Fifo: o.Fifo, DeduplicationWindowS: max(1, o.DeduplicationWindowS), Labels: o.Labels,
 		DeduplicateContent: o.DeduplicateContent, DeduplicatePerGroup: o.DeduplicatePerGroup,
 	}
 }

@@ -46,7 +46,7 @@ func unlessEmpty(topics *fsmpb.QueueTopics) *fsmpb.QueueTopics {
 // fitsTopic reports whether all settings of a topic have an effect or their default.
 func fitsTopic(s *fsmpb.QueueSettings) bool {
 	rest := proto.CloneOf(s)
-	rest.Topic, rest.Fifo, rest.MaxMessageBytes, rest.Tags = 0, 0, 0, nil
+	rest.Topic, rest.Fifo, rest.MaxMessageBytes, rest.Tags, rest.Labels = 0, 0, 0, nil, nil
 	rest.DeduplicationWindowS, rest.DeduplicateContent, rest.DeduplicatePerGroup = 0, 0, 0
 	return s.DeduplicationWindowS > 0 && hasOnlyDefaults(rest)
 }
@@ -173,7 +173,7 @@ func (m *model) copy(by *modelCaller, topic *modelQueue, n *fsmpb.NewMessage, pa
 	served := m.servedListeners(topic, n, func(q *modelQueue) int { return len(q.messages) }, &m.listened)
 	for _, q := range m.subscribers(topic) {
 		if m.blocks(q, topic) || served[q] {
-			m.push(by.id, q, m.inherit("a copy", m.sendingIn, parent, q, n), "", nil, nil).topic = m.nameOf(topic)
+			m.push(by.id, q, m.inherit("a copy", m.sendingIn, parent, sharedLabels(topic, q), n), "", nil, nil).topic = m.nameOf(topic)
 		} else if q.topics.Missed++; q.isTemporary() {
 			topic.topics.Missed++
 		}
