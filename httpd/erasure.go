@@ -231,39 +231,64 @@ func (e *erasure) eraseJobs(ctx context.Context) (isComplete bool, err error) {
 	}
 }
 
+// erasureBatch has the jobs of one command.
+type erasureBatch struct {
+	queue string
+	jobs  []*fsmpb.Receipt
+}
+
+// jobInQueue tells a job from the notes that it has left in other queues.
+type jobInQueue struct {
+	queue  string
+	number uint64
+}
+
 // eraseJobPage deletes the jobs of a search. A job that is gone may have moved to another queue, so
 // the cursor stays before it.
+//
+// Open jobs go oldest first, because the end of a child would let its parent run the code for
+// failures. Finished jobs wake nobody, so they need only one command for each queue.
 func (e *erasure) eraseJobPage(ctx context.Context, found *fsmpb.SearchResult) error {
-	byQueue := map[string][]*fsmpb.Receipt{}
+	var open []erasureBatch
+	finished := map[string][]*fsmpb.Receipt{}
 	for _, job := range found.Jobs {
-		byQueue[job.Queue] = append(byQueue[job.Queue], &fsmpb.Receipt{Number: job.Number, Ended: job.State == fsmpb.MessageState_MOVED})
+		receipt := &fsmpb.Receipt{Number: job.Number, Ended: job.State == fsmpb.MessageState_MOVED}
+		if last := len(open) - 1; job.State > fsmpb.MessageState_DEAD {
+			finished[job.Queue] = append(finished[job.Queue], receipt)
+		} else if last >= 0 && open[last].queue == job.Queue {
+			open[last].jobs = append(open[last].jobs, receipt)
+		} else {
+			open = append(open, erasureBatch{job.Queue, []*fsmpb.Receipt{receipt}})
+		}
 		e.at.AfterJob = job.Number
 	}
 	e.at.AfterJob = max(e.at.AfterJob, found.Next)
-	refusals := map[string]map[uint64]string{} // by queue and number
-	for _, queue := range slices.Sorted(maps.Keys(byQueue)) {
-		var err error
-		if refusals[queue], err = e.eraseIn(ctx, queue, byQueue[queue]); err != nil {
+	batches := open
+	for _, queue := range slices.Sorted(maps.Keys(finished)) {
+		batches = append(batches, erasureBatch{queue, finished[queue]})
+	}
+	refusals := map[jobInQueue]string{}
+	for _, batch := range batches {
+		if err := e.eraseIn(ctx, batch.queue, batch.jobs, refusals); err != nil {
 			return err
 		}
 	}
 	for _, job := range found.Jobs {
-		if code := refusals[job.Queue][job.Number]; code != "" && job.Number <= e.at.AfterJob { // the next search has the others again
+		if code := refusals[jobInQueue{job.Queue, job.Number}]; code != "" && job.Number <= e.at.AfterJob { // the next search has the others again
 			e.keep(code, job.Queue, fsm.MessageID(job.Number))
 		}
 	}
 	return nil
 }
 
-// eraseIn deletes jobs of one queue, and returns the codes of those that have to stay.
-func (e *erasure) eraseIn(ctx context.Context, queue string, jobs []*fsmpb.Receipt) (map[uint64]string, error) {
+// eraseIn deletes jobs of one queue, and adds the codes of those that have to stay to refusals.
+func (e *erasure) eraseIn(ctx context.Context, queue string, jobs []*fsmpb.Receipt, refusals map[jobInQueue]string) error {
 	c := &fsmpb.DeleteMessage{Queue: queue, Receipts: jobs, Erase: true}
 	result, err := e.by.Propose(ctx, &fsmpb.Command{Op: &fsmpb.Command_DeleteMessage{DeleteMessage: c}})
 	isForbidden := fsm.HasCode(err, fsm.CodeForbidden)
 	if err != nil && !isForbidden && !fsm.HasCode(err, fsm.CodeQueueNotFound) {
-		return nil, err
+		return err
 	}
-	refusals := map[uint64]string{}
 	for i, job := range jobs {
 		code := fsm.CodeMessageNotFound
 		if isForbidden {
@@ -275,10 +300,10 @@ func (e *erasure) eraseIn(ctx context.Context, queue string, jobs []*fsmpb.Recei
 		case code == fsm.CodeMessageNotFound:
 			e.at.AfterJob = min(e.at.AfterJob, job.Number-1)
 		case code != "":
-			refusals[job.Number] = code
+			refusals[jobInQueue{queue, job.Number}] = code
 		case !job.Ended: // a note is no job
 			e.out.Jobs++
 		}
 	}
-	return refusals, nil
+	return nil
 }

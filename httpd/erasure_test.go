@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -58,7 +59,8 @@ func TestErasure(t *testing.T) {
 	a.erases("", 0, 0)
 	a.finds("", "shop.pay c17 ready")
 	trail := a.must("GET", "/v1/audit", "").body
-	if !strings.Contains(trail, `"action":"erase","target":"shop.*"`) || !strings.Contains(trail, `"erase_jobs"`) || strings.Contains(trail, "c17") {
+	hasGroup := regexp.MustCompile(`\bc17\b`).MatchString(trail) // a random request ID can contain these digits
+	if !strings.Contains(trail, `"action":"erase","target":"shop.*"`) || !strings.Contains(trail, `"erase_jobs"`) || hasGroup {
 		t.Errorf("the audit trail is %s", trail)
 	}
 }
@@ -137,6 +139,20 @@ func (n meddlingNode) Propose(ctx context.Context, c *fsmpb.Command) (*fsmpb.Res
 		n.meddle()
 	}
 	return n.stateNode.Propose(ctx, c)
+}
+
+// A parent that learns of its cancelled child would run its code for failures, such as a mail to the customer.
+func TestErasureWakesNoParent(t *testing.T) {
+	t.Parallel()
+	a := newQueueAPI(t, "")
+	a.must("POST", "/v1/queues", `{"name":"kids"}`)
+	c := &checkout{api: a, id: a.sendBody("q", "order", `,"MessageGroupId":"c17"`), features: editionFeatures}
+	c.receive()
+	c.returnAs("delayed", `"Wait":{"Kind":"call","Name":"c","Queue":"kids","Children":[{"MessageBody":"x"}]}`)
+	a.finds("group=c17", "q order delayed", "kids x ready")
+	a.use(meddlingNode{a.server.node.(*stateNode), func() { a.finds("queue=q&" + filterOf(`{"State":"ready"}`)) }})
+	a.must("POST", "/v1/erasures", `{"group":"c17"}`)
+	a.finds("")
 }
 
 func TestErasureFollowsAJobThatMoves(t *testing.T) {
