@@ -51,15 +51,16 @@ func (p *planner) undeclared() {
 func (p *planner) abandon(q *LiveQueue, schedules []*Schedule) {
 	open := q.MessageCount - q.Dead
 	p.Undeclared = append(p.Undeclared, Undeclared{q.Name, open})
-	work := fmt.Sprintf("%d open jobs", open)
+	work, empty := fmt.Sprintf("%d open jobs", open), "is empty"
 	if q.Schedules > 0 {
 		work += fmt.Sprintf(" and %d customer schedules", q.Schedules)
+		empty += " and you have moved or deleted its customer schedules, which still send jobs"
 	}
 	if open+q.Schedules > 0 && q.Tags[stateTag] != removed && p.Mode != Work && p.Mode != Prune {
 		if added := p.addedJobType(q.Tags[appTag]); added != "" {
 			p.refuse(added, "name", apierror.CodeStrandsJobs, "the code adds %s, and no longer has %s, whose %s would never run. "+
-				"Keep that name, or declare it as well until its queue is empty. To leave those jobs, run this with prune",
-				added, q.Name, work)
+				"Keep that name, or declare it as well until its queue %s. To leave those jobs, run this with prune",
+				added, q.Name, work, empty)
 		}
 	}
 	if p.Mode != Work {
@@ -84,7 +85,7 @@ func (p *planner) abandon(q *LiveQueue, schedules []*Schedule) {
 	if p.Mode == Work {
 		text += " A newer version may have declared it."
 	}
-	p.note("%s Check for a missing import. After a rename, declare a job with the old name. Otherwise delete the queue when it is empty.", text)
+	p.note("%s Check for a missing import. After a rename, declare a job with the old name. Otherwise delete the queue when it %s.", text, empty)
 }
 
 // addedJobType returns a job type of an App that the last sync did not have, or nothing.
