@@ -137,6 +137,17 @@ func TestConsoleChangesLabels(t *testing.T) {
 	a.wantIn("GET", "/v1/queues/q", "", 200, `"labels":[]`)
 }
 
+func TestConsoleChangesTheLabelsOfATopic(t *testing.T) {
+	a := newCustomerAPI(t)
+	a.must("POST", "/v1/queues", `{"name":"t","topic":true,"labels":["order"]}`)
+	v := a.browserOfAda("manage *")
+	const page, save = "/console/queue/settings?name=t", "do=update-queue&was.labels=order&labels=group"
+	v.open(page, "", 200, `name="labels" value="order"`)
+	v.open(page, save, 200, "Only these labels pass")
+	v.open(page, save+"&confirmed=yes", 303, page)
+	a.shows(a.do("GET", "/v1/queues/t", ""), `{"labels":["group"]}`)
+}
+
 func TestJourneyShowsThePlannedTime(t *testing.T) {
 	a := newQueueAPI(t, "")
 	a.must("POST", "/v1/schedules", `{"name":"s","cron":"@daily","time_zone":"Asia/Tokyo","queue":"q","message":{"MessageBody":"x"}}`)

@@ -41,7 +41,7 @@ func (s setting) IsSwitch() bool {
 func (p *page) settingsOfForm() []setting {
 	rows := slices.Clone(settingRows)
 	if p.Queue.IsTopic() {
-		rows = slices.DeleteFunc(rows, func(s setting) bool { return !fsm.IsTopicSetting(s.Name) })
+		rows = slices.DeleteFunc(rows, func(s setting) bool { return !fsm.IsTopicSetting(s.Name) && s.Name != "labels" })
 		rows[0].Section = "Messages"
 	}
 	if p.Queue.IsLimiter() {
@@ -136,6 +136,8 @@ func (q *queue) effect(s setting) string {
 		return "Jobs that are dead already send no notice."
 	case s.Name == "on_dead" && q.PendingNotices > 0:
 		return plural(q.PendingNotices, "waiting notice is", "waiting notices are") + " deleted."
+	case s.Name == "labels" && s.Value != "" && q.IsTopic():
+		return "Only these labels pass from a publishing job to the subscribers."
 	case s.Name == "labels" && s.Value != "":
 		return "The queue indexes its jobs in the background, and searches scan them until then."
 	case s.Name == "keep_finished":
