@@ -77,11 +77,18 @@ func (c *Client) Sets(ctx context.Context) iter.Seq2[Set, error] {
 }
 
 // SetJobs returns the members of a set in a queue that have ended: the kept ones with their results, and then the dead
-// ones. It skips those that have moved to a dead-letter queue. It needs the right to Peek, and ends after an error.
+// ones, each from oldest to newest. It skips those that have moved to a dead-letter queue. It needs the right to Peek,
+// and ends after an error.
 func (c *Client) SetJobs(ctx context.Context, name, queue string) iter.Seq2[Peeked, error] {
 	return func(yield func(Peeked, error) bool) {
 		for _, state := range []State{Finished, Dead} {
-			for job, err := range c.Peek(ctx, queue, Filter{Set: name, State: state}) {
+			query, err := searchQuery(Filter{Set: name, State: state}, nil)
+			if err != nil {
+				yield(Peeked{}, err)
+				return
+			}
+			query.Set("queue", queue)
+			for job, err := range cursorPages(ctx, c, "/jobs", query, "jobs", jobsOf) {
 				if job.DeadLetterQueueSource != "" { // the set counts a dead letter as dead, even if it succeeds later
 					continue
 				}
