@@ -48,7 +48,8 @@ func testCustomerSchedules(s scene) {
 
 func testLabels(s scene) {
 	a := s.app("story", app.Defaults{Labels: []string{"order", "group"}})
-	app.DefineTopic[doc](a, "paid")
+	paid := app.DefineTopic[doc](a, "paid")
+	private := app.DefineTopic(a, "private", options{Labels: []string{}})
 	ship := app.Define[doc, doc](a, "ship").Handle(echo)
 	audit := app.Define[doc, doc](a, "audit", options{Labels: []string{"region"}})
 	pay := app.Define[doc, doc](a, "pay").Handle(func(ctx context.Context, d client.Delivery, in doc) (doc, error) {
@@ -60,6 +61,8 @@ func testLabels(s scene) {
 	must(a.Sync(s.ctx))
 	equal(s, strings.Join(s.queue(ship.Queue()).Labels, " "), "group order")
 	equal(s, strings.Join(s.queue(audit.Queue()).Labels, " "), "region")
+	equal(s, strings.Join(s.queue(paid.Queue()).Labels, " "), "group order")
+	equal(s, len(s.queue(private.Queue()).Labels), 0)
 	equal(s, s.drain(a, "pay"), nil)
 
 	var story string

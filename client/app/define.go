@@ -94,8 +94,8 @@ func Remote[In, Out any](a *App, name string, options ...Options[In]) *Job[In, O
 	return &Job[In, Out]{sender: declare(a, name, "remote", new(optional(options)))}
 }
 
-// DefineTopic declares a topic. It takes only Key, Group, DeduplicationWindow, FIFO and Tags. A name
-// with a dot is the full name of a topic that another program creates.
+// DefineTopic declares a topic. It takes only Key, Group, DeduplicationWindow, FIFO, Tags and Labels.
+// A name with a dot is the full name of a topic that another program creates.
 func DefineTopic[In any](a *App, name string, options ...Options[In]) *Topic[In] {
 	t := &Topic[In]{declare(a, name, "topic", new(optional(options)))}
 	t.settings["topic"] = true

@@ -40,8 +40,9 @@ type Options[In any] struct {
 	Tags map[string]string `for:"job default topic"`
 
 	// Labels names up to four attributes to index for client.Client.Jobs, where "group" means the
-	// group. Children and follow-up jobs inherit them. A job type's list replaces that of Defaults.
-	Labels []string `queue:"labels"`
+	// group. Children and follow-up jobs inherit them. The list of a job type or a topic replaces
+	// that of Defaults. A topic passes on only the labels that it names.
+	Labels []string `queue:"labels" for:"job default topic"`
 
 	// MaxSchedules is the largest number of schedules from Job.ScheduleFor, up to a million.
 	// The default and Off allow none.
@@ -87,7 +88,8 @@ func readOptions[In any](name, kind string, o *Options[In], defaults Defaults) m
 	settings := map[string]any{}
 	for field, value := range reflect.ValueOf(o).Elem().Fields() {
 		fallback := reflect.ValueOf(defaults).FieldByIndex(field.Index)
-		if kind == "job" && value.IsZero() && !fallback.IsZero() {
+		takesDefault := kind == "job" || kind == "topic" && field.Name == "Labels"
+		if takesDefault && value.IsZero() && !fallback.IsZero() {
 			value.Set(fallback)
 		} else if value.IsZero() {
 			continue

@@ -139,6 +139,25 @@ def test_labels_tell_the_story_of_an_order(connect: Connect, fastqueue_client: C
         connect().queue("plain").create(labels="order")
 
 
+def test_labels_of_an_app_pass_its_topics(fastqueue_client: Client) -> None:
+    app = App("shop", labels=["order", "group"])
+    paid, private = app.topic("paid", str), app.topic("private", str, labels=[])
+
+    @app.job(on=[paid, private])
+    def bill(job: Job[str]) -> None:
+        pass
+
+    @app.job
+    def pay(job: Job[None]) -> None:
+        job.send(paid, "paid")
+        job.send(private, "private")
+
+    with testing.working(app):
+        pay.send(group="c17", attributes={"order": "4711"}).result(PATIENCE)
+    copies = {job.data: (job.group, job.attributes) for job in fastqueue_client.jobs(prefix=bill.name)}
+    assert copies == {"paid": ("c17", {"order": "4711"}), "private": (None, {})}
+
+
 def test_erasure_that_keeps_a_job_is_an_error(connect: Connect, fastqueue_client: Client) -> None:
     app = App("shop")
 

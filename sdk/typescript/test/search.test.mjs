@@ -102,6 +102,13 @@ test("a search shows only what its caller may read, whatever the names of the qu
   t.expect((await failure(sender.jobs().next())).code).toBe("forbidden");
 });
 
+test("a topic has the labels of its App, unless it names its own", async ({ expect }) => {
+  const app = appWith({ labels: ["order"] });
+  const topics = [app.topic("paid"), app.topic("private", { labels: [] })];
+  await app.sync();
+  expect(await Promise.all(topics.map(async ({ queue }) => (await queue.details()).labels))).toEqual([["order"], []]);
+});
+
 test("labels must be a list of names", ({ expect }) => {
   for (const labels of ["order", [1], [""]]) expect(() => appWith({ labels })).toThrow("labels must be an array");
 });

@@ -155,14 +155,15 @@ export class App {
     return options;
   }
 
-  /** Declares the topic `<app>.<name>`. Jobs subscribe with the option `on`. */
+  /** Declares the topic `<app>.<name>`. Jobs subscribe with the option `on`. It has the App's `labels`, unless you give it others. */
   topic<In = None, Sent = In>(name: string, options: TopicOptions<In, Sent> = {}): AppTopic<In, Sent> {
     const queue = this.#queueName(name);
     const own = checked(queue, options as JobOptions, optionNames.topic);
     if (own.key && !own.deduplicationWindow) {
       throw invalid(`${queue}: a topic keeps no jobs, so its key needs deduplicationWindow: the seconds for which it drops repeats.`);
     }
-    return this.#add(new AppTopic<In, Sent>(this.#owner, "topic", queue, own));
+    const { labels } = this.#defaults;
+    return this.#add(new AppTopic<In, Sent>(this.#owner, "topic", queue, { ...(labels && { labels }), ...own }));
   }
 
   /** Declares the limiter `<app>.<name>`, whose limits apply to all jobs together that have it in `limitedBy`. */

@@ -11,7 +11,7 @@ import type { AppLimiter } from "./limiter.js";
 type NoSetting = "topic" | "topics" | "onDead" | "limiter" | "limitedBy" | "paused" | "deleteWhenIdle" | "visibilityTimeout";
 type JobSettings = Omit<GivenSettings, NoSetting> & HandlerOptions & MemberOptions;
 type Limit = "maxLeased" | "maxLeasedPerGroup" | "maxPerSecond" | "maxPerPeriod" | "maxPerPeriodPerGroup" | "ratePeriod";
-type TopicSettings = Pick<GivenSettings, "fifo" | "maxMessageBytes" | "tags" | (keyof GivenSettings & `dedup${string}`)>;
+type TopicSettings = Pick<GivenSettings, "fifo" | "maxMessageBytes" | "tags" | "labels" | (keyof GivenSettings & `dedup${string}`)>;
 
 interface MemberOptions {
   /** A limiter from `app.limiter`, or the full name of one. An empty name means none. Default: none. */

@@ -9,7 +9,7 @@ import type { Declared } from "./declared.js";
 import type { JobOptions } from "./options.js";
 
 const queueNames = settingNames.filter((name) => !/^(topics?|onDead|limiter|paused|deleteWhenIdle|visibilityTimeout)$/.test(name));
-const topicSettings = settingNames.filter((name) => /^(fifo$|maxMessageBytes|tags|dedup)/.test(name));
+const topicSettings = settingNames.filter((name) => /^(fifo$|maxMessageBytes|tags|labels|dedup)/.test(name));
 const remote = ["payload", "result", "key", "group", "ifExists", "debounce"];
 
 export const optionNames = {

@@ -157,13 +157,17 @@ class App:
     @overload
     def topic(self, name: str, payload: object = None, **options: Unpack[TopicOptions]) -> Topic[Any]: ...
     def topic(self, name: str, payload: object = None, **options: Unpack[TopicOptions]) -> Any:
-        """Declares a topic with the type `payload`. TopicOptions are key, group and the settings of topics."""
+        """Declares a topic with the type `payload`. TopicOptions are key, group and the settings of topics.
+
+        The topic has the `labels` of the app, unless you give it others. Its subscribers inherit only those.
+        """
         check_types(name, options, _options.OF_TOPIC)
         if "key" in options and not options.get("deduplication_window"):
             why = "a topic drops each message whose key it has seen within that many seconds, even if the payload differs"
             raise invalid(f"{name}: key needs deduplication_window, because {why}.")
         topic = Topic[Any](self, self._own_name(name), options, lambda: (payload, None))
-        topic._settings = {"topic": True} | queue_fields(options)
+        labels = {"labels": self._defaults["labels"]} if "labels" in self._defaults else {}
+        topic._settings = {"topic": True} | queue_fields({**labels, **options})
         return self._add(topic)
 
     def limiter(self, name: str, **options: Unpack[LimiterOptions]) -> Limiter:

@@ -60,7 +60,7 @@ class JobOptions(JobDefaults, RemoteOptions, total=False):
 _HINTS = JobOptions.__annotations__ | WorkOptions.__annotations__
 OF_JOB = _HINTS.keys() - {"topic", "topics", "limiter", "paused", "delete_when_idle", "until_empty", "handle_signals"}
 OF_APP = (OF_JOB & JobDefaults.__annotations__.keys()) - {"on_dead"}
-OF_TOPIC = {"key", "group", "fifo", "max_message_bytes", "tags", *(name for name in _HINTS if name.startswith("dedup"))}
+OF_TOPIC = {"key", "group", "fifo", "max_message_bytes", "tags", "labels", *(name for name in _HINTS if name.startswith("dedup"))}
 _EXCLUDES = {"on": ("key", "group"), "cron": ("key", "group", "fifo"), "debounce": ("if_exists", "fifo"), "on_dead": ("dead_letter_queue",)}
 
 
