@@ -40,6 +40,24 @@ def test_queues_together_use_the_slots_and_no_more(queues):
     assert (max(most), len(most)) == (4, 240)
 
 
+def test_queues_share_their_threads_unless_one_has_a_single_slot(fastqueue_client):
+    worker, ran = Worker(concurrency=2, until_empty=True), []
+
+    def handle(job):
+        ran.append((job.queue, threading.current_thread(), threading.current_thread().name))
+        time.sleep(0.001)
+
+    for number in range(40):
+        queue = fastqueue_client.queue(f"q{number}").create()
+        queue.send_many(range(4))
+        worker.add(queue, handle, concurrency=2 if number else 1)
+    worker.run()
+    own = {thread for queue, thread, _ in ran if queue == "q0"}
+    shared = {thread for queue, thread, _ in ran if queue != "q0"}
+    assert (len(ran), len(own), own & shared) == (160, 1, set())
+    assert len(shared) < 39 and all(name == f"fastqueue-{queue}" for queue, _, name in ran)
+
+
 @pytest.mark.parametrize(("order", "wanted"), [("turns", "acacac"), ("added", "aaaccc")])
 def test_order_without_fetching_for_a_slot_that_is_taken(queues, order, wanted, monkeypatch):
     monkeypatch.setattr("fastqueue._engine._share._SOON", 0.2)  # also a busy machine delivers in time

@@ -22,7 +22,7 @@ from ._engine._gevent import GreenletRunner, current_hub, start_real_thread
 from ._engine._handler import Handler as Handler
 from ._engine._handler import checked_middleware, handling_for
 from ._engine._lifespans import Lifespans
-from ._engine._runners import TaskRunner, ThreadRunner, waiting_in
+from ._engine._runners import TaskRunner, ThreadRunner, Threads, waiting_in
 from ._engine._share import Share
 from ._engine._signals import has_postponed_handler, stop_signals
 from ._engine._slots import STEP, Runner, Slots
@@ -96,6 +96,7 @@ class Worker:
         self._error: FastQueueError | None = None
         self._has_run = False
         self._lifespans = Lifespans()
+        self._threads = Threads()
         self._hub: Any = None  # of gevent
         self._handles_signals = True
         self._hang_seconds: float = _DRAINED_HANG_TIME
@@ -140,8 +141,9 @@ class Worker:
         in_child = partial(pool.run, pool.add(handling)) if pool else None
 
         def runner(slots: Slots, loop: asyncio.AbstractEventLoop | None) -> Runner:
+            threads = self._threads if slots._share and concurrency > 1 else None  # a handler may rely on its only thread
             if in_child:
-                return ThreadRunner(slots, in_child)
+                return ThreadRunner(slots, in_child, threads)
             wait = waiting_in(loop)
             if isinstance(slots, BatchSlots):  # the thread of an async batch waits for the event loop
                 run = partial(slots.run, wait)
@@ -150,7 +152,7 @@ class Worker:
                 return GreenletRunner(self._hub, slots, lambda lease: handling.run(lease.job, wait))
             if handling.is_async and loop:
                 return TaskRunner(slots, handling, loop)
-            return ThreadRunner(slots, lambda lease: handling.run(lease.job, wait))
+            return ThreadRunner(slots, lambda lease: handling.run(lease.job, wait), threads)
 
         is_async, concurrency = handling.is_async and not pool, min(concurrency, self._shared or concurrency)
         self._assignments.append(

@@ -64,7 +64,7 @@ class LastingSlots(Slots):
         job._message["ReceiptHandle"], job._cause = message["ReceiptHandle"], None
         lease = self._leases[job] = Lease(job, now, leased, math.inf)  # late responses about the old receipt must not reach it
         lease.began, lease.is_alone = old.began, False
-        self._running.add(lease)
+        self._give_slot(lease)
         gate.running += 1
         self._renew(lease)  # this also confirms a last attempt
         self._note(job, "was delivered again while it still runs here, so it goes on with the new lease")

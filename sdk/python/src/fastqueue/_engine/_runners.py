@@ -5,6 +5,7 @@ import contextvars
 import threading
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
+from dataclasses import dataclass, field
 from queue import SimpleQueue
 from typing import Any
 
@@ -53,48 +54,58 @@ def waiting_in(loop: asyncio.AbstractEventLoop | None) -> Wait:
     return lambda job, value: run_job(_await(job, value, in_own_loop=True))
 
 
+@dataclass
+class Threads:
+    """Queues that share slots share their threads, too. Otherwise each of 200 job types would keep ten threads of its own."""
+
+    limit: int = 0  # the concurrency of all their queues
+    count: int = 0  # without the abandoned ones
+    idle: int = 0  # threads that wait, minus the turns that wait
+    turns: "SimpleQueue[ThreadRunner | None]" = field(default_factory=SimpleQueue)
+
+
 class ThreadRunner:
     """Starts threads as they are needed, up to the concurrency. They are daemons, so a job that hangs cannot keep the process alive."""
 
     starts_at_once = 1  # each thread wakes the next, so short jobs need few
 
-    def __init__(self, slots: Slots, run: Callable[[Lease], Outcome | None]) -> None:
+    def __init__(self, slots: Slots, run: Callable[[Lease], Outcome | None], threads: Threads | None = None) -> None:
         self._slots = slots
         self._run = run
         self._context = contextvars.copy_context()
-        self._turns: SimpleQueue[bool] = SimpleQueue()
-        self._threads = 0  # without the abandoned ones
-        self._idle = 0  # threads that wait, minus the turns that wait
+        self._threads = threads or Threads()
+        self._threads.limit += slots.concurrency
 
     def wake(self, times: int) -> None:
-        if self._idle <= 0 and self._threads < self._slots.concurrency:
+        threads = self._threads
+        if threads.idle <= 0 and threads.count < threads.limit:
             try:
                 threading.Thread(target=self._serve, name=f"fastqueue-{self._slots.queue}", daemon=True).start()
-                self._threads += 1
+                threads.count += 1
                 return
             except RuntimeError:  # the system has no more threads, so the job waits for a busy one
-                if not self._threads:
+                if not threads.count:
                     raise
-        self._idle -= 1
-        self._turns.put(True)
+        threads.idle -= 1
+        threads.turns.put(self)
 
     def abandon(self) -> None:
-        self._threads -= 1
-        if self._idle < 0:  # the turn was meant for a thread that had a job
-            self._turns.get()
-            self._idle += 1
-            self.wake(1)
+        self._threads.count -= 1
+        if self._threads.idle < 0 and (runner := self._threads.turns.get()):  # the turn was meant for a thread that had a job
+            self._threads.idle += 1
+            runner.wake(1)
 
     def close(self) -> None:
-        for _ in range(self._threads):
-            self._turns.put(False)
+        for _ in range(self._threads.count):
+            self._threads.turns.put(None)
 
     def _serve(self) -> None:
-        while self._run_waiting():
+        runner: ThreadRunner | None = self
+        while runner and runner._run_waiting():
             with gate.lock:
-                self._idle += 1
-            if not self._turns.get():
-                break
+                self._threads.idle += 1
+            if runner := self._threads.turns.get():
+                threading.current_thread().name = f"fastqueue-{runner._slots.queue}"
         _django.release()
 
     def _run_waiting(self) -> bool:
