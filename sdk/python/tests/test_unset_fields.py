@@ -1,12 +1,19 @@
 """A Pydantic model arrives with the fields unset that its sender has not set."""
 
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Generic, TypeVar
 from uuid import UUID, uuid4
+from zoneinfo import ZoneInfo
 
 import pytest
 from conftest import PATIENCE
 from pydantic import BaseModel, Field
 
 from fastqueue import App, InvalidError, Job, testing
+from fastqueue._values._codec import Codec
+
+Content = TypeVar("Content")
 
 
 class Patch(BaseModel):
@@ -74,3 +81,30 @@ def test_restart_keeps_the_unset_fields_of_its_new_payload(fastqueue_client):
     with testing.working(update):
         assert update.send(Patch(name="Ada")).result(PATIENCE) == {"email": "a@example.org"}
     assert testing.run(update, Patch(name="Ada")).result == {"email": "a@example.org"}
+
+
+@dataclass
+class Box(Generic[Content]):
+    content: Content
+
+
+class Shift(BaseModel):
+    begins: datetime
+    patch: Patch
+
+
+class Plan(BaseModel):
+    names: Box[list[str]]
+    times: Box[list[datetime]]
+    early: list[Shift]
+    late: dict[str, Shift]  # the second use makes Shift a reference in the schema
+
+
+def test_notes_reach_through_generic_and_repeated_classes():
+    begins = datetime(2027, 3, 1, tzinfo=ZoneInfo("Europe/Berlin"))
+    shift = Shift(begins=begins, patch=Patch(name="Ada"))
+    codec = Codec("payload", Plan)
+    plan = codec.decode(codec.encode(Plan(names=Box(["Ada"]), times=Box([begins]), early=[shift], late={"Ada": shift})))
+    assert plan.times.content[0].tzinfo is begins.tzinfo
+    for one in plan.early[0], plan.late["Ada"]:
+        assert (one.begins.tzinfo, one.patch.model_fields_set) == (begins.tzinfo, {"name"})

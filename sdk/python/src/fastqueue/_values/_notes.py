@@ -15,6 +15,9 @@ from ._plain import SCALARS
 META_ATTRIBUTE = "fastqueue.meta"
 _LEAVES = SCALARS | {Decimal, UUID, datetime, date}  # The most frequent values that need no look inside.
 
+Skipped = dict[type, set[str]]
+"""The fields of each class that need no look inside. Walking a long list in Python takes longer than writing and reading its JSON."""
+
 
 class Noted(str):
     """JSON with notes, which go into the attribute of a message or the Meta of a step."""
@@ -52,9 +55,10 @@ def parts_of(value: Any) -> Iterable[tuple[Any, Any]]:
     return [(one.name, getattr(value, one.name, None)) for one in dataclasses.fields(value)] if dataclasses.is_dataclass(value) else ()
 
 
-def unset_fields(value: Any) -> dict[str, Any]:
+def unset_fields(value: Any, skipped: Skipped) -> dict[str, Any]:
     """Returns a tree like the value, in which each Pydantic model lists its unset fields under "*"."""
-    tree: dict[str, Any] = {str(key): inner for key, part in parts_of(value) if type(part) not in _LEAVES and (inner := unset_fields(part))}
+    parts = [(key, part) for key, part in parts_of(value) if type(part) not in _LEAVES and key not in skipped.get(type(value), ())]
+    tree: dict[str, Any] = {str(key): inner for key, part in parts if (inner := unset_fields(part, skipped))}
     if hasattr(value, "__pydantic_fields_set__") and (unset := vars(value).keys() - value.__pydantic_fields_set__):
         tree["*"] = sorted(unset)
     return tree

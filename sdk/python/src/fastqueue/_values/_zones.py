@@ -6,7 +6,7 @@ from typing import Any
 from zoneinfo import ZoneInfo
 
 from .._errors import invalid
-from ._notes import parts_of
+from ._notes import Skipped, parts_of
 from ._plain import SCALARS
 
 
@@ -23,9 +23,10 @@ def _places(value: Any) -> Iterable[tuple[Any, Any]]:
     return [*parts_of(value), *((f"key {key}", key) for key in keys if isinstance(key, datetime | time))]
 
 
-def zones_in(value: Any) -> Any:
+def zones_in(value: Any, skipped: Skipped) -> Any:
     """Returns a tree like the value, whose leaves come from zone_of."""
-    return zone_of(value) or {str(key): inner for key, part in _places(value) if type(part) not in SCALARS and (inner := zones_in(part))}
+    parts = [(key, part) for key, part in _places(value) if type(part) not in SCALARS and key not in skipped.get(type(value), ())]
+    return zone_of(value) or {str(key): inner for key, part in parts if (inner := zones_in(part, skipped))}
 
 
 def check_without_notes(text: str, what: str) -> None:
