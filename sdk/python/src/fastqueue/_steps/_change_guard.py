@@ -152,6 +152,8 @@ class ChangeGuard:
             self._flow.leave()
         if name in self._known:
             self._last_passed = time.monotonic()
+        if self._newest and not self._parallel and name != self._newest["Name"] and name not in self._redone:
+            return  # as for nearly all records of a long replay
         if noun in _WORK:
             self._parallel = [one for one in self._parallel if one["Name"] != name]
         if name in self._redone:
@@ -170,8 +172,10 @@ class ChangeGuard:
             self.read = self._ranks.get(id(entry)) if entry["Kind"] == "signal" else None
         if not (self.record or self.signal):
             return
+        self._last_passed = time.monotonic()
+        if self._newest and not self._parallel and entry is not self._newest and entry is not self.signal:
+            return  # the rank matters only beside parallel records
         with self._flow.lock:
-            self._last_passed = time.monotonic()
             if entry is self.signal:
                 self.signal = None
             if entry is self._newest:
