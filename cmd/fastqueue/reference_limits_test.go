@@ -57,6 +57,8 @@ var limitRows = map[string]string{
 	"Name of a queue":           "MaxQueueNameBytes",
 	"Name of a tag":             "MaxTagNameBytes MaxTagValueBytes",
 	"Tags":                      "MaxTags MaxTagBytes",
+	"Labels of":                 "MaxLabels MaxLabelNameBytes",
+	"Value of an inherited":     "MaxInheritedBytes",
 	"One of `sqs_attributes`":   "MaxAttributeBytes MaxSQSAttributeBytes",
 	"Chain":                     "MaxDeadLetterChain",
 	"Filter":                    "MaxTaskFilterBytes",
