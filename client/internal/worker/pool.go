@@ -23,8 +23,9 @@ const (
 var pools atomic.Int64
 
 // pool has the slots that the workers of several queues share. It offers each free slot to one queue at a time,
-// because a job that is fetched in vain waits while other workers could run it. Only queues that seem empty share an
-// offer. While jobs are so short that all fetched ones begin soon, each worker fetches as if it were alone.
+// because a job that is fetched in vain waits while other workers could run it. Queues that seem empty share an
+// offer, and so do more and more of the others while offers find nothing. With turns, the pool also fetches the jobs
+// that can begin soon. If that is enough for all its queues, each worker fetches as if it were alone.
 //
 // Its workers have one mutex, which the callers of all methods hold.
 type pool struct {
@@ -41,6 +42,7 @@ type pool struct {
 	patience time.Duration
 	jobTime  time.Duration // moving average; 0: unknown
 	lastEnd  time.Time     // of a job
+	misses   int           // queues that have let an offer run out, since a job was last fetched in vain, or in order at all
 	isFast   bool
 	timer    *time.Timer
 	timerAt  time.Time // zero: the timer does not run
@@ -123,6 +125,11 @@ func (p *pool) delivered(w *Worker, jobs int) {
 			p.patience = max(leastPatience, p.patience-p.patience/8)
 		}
 		o.due, o.emptyAt = time.Time{}, time.Time{}
+	} else if jobs > 0 && !p.inOrder { // a node sends all that it has
+		o.emptyAt = time.Now()
+	}
+	if p.inOrder {
+		p.misses = 0
 	}
 	p.plan()
 }
@@ -141,13 +148,13 @@ func (p *pool) plan() {
 	soon := 0 // jobs that can begin within aheadTime
 	if p.jobTime > 0 && now.Sub(p.lastEnd) < aheadTime {
 		soon = int(int64(p.size) * int64(aheadTime) / int64(p.jobTime))
+		p.planAt(p.lastEnd.Add(aheadTime))
 	}
 	wanted = max(wanted, p.size)
 	if p.isFast = soon >= 2*wanted || p.isFast && soon >= wanted; p.isFast {
 		p.planFast(soon, wanted)
-		p.planAt(p.lastEnd.Add(aheadTime))
 	} else {
-		p.planSlow(now)
+		p.planSlow(now, soon)
 	}
 	for _, w := range p.order {
 		p.makeOffer(w, now)
@@ -159,6 +166,9 @@ func (p *pool) checkOffer(w *Worker, now time.Time) {
 	if w.offer.due.IsZero() || now.Before(w.offer.due) {
 		return
 	}
+	if !w.offer.seemsEmpty() {
+		p.misses++
+	}
 	if !w.offer.seemsEmpty() && !p.inOrder { // at the start, many empty queues must not wait for each other
 		for _, other := range p.order {
 			if other.received == 0 && !other.offer.seemsEmpty() {
@@ -166,7 +176,7 @@ func (p *pool) checkOffer(w *Worker, now time.Time) {
 			}
 		}
 	}
-	w.offer.emptyAt = now
+	w.offer.emptyAt, w.offer.owed = now, w.offer.slots
 }
 
 // planFast lets each worker fetch for all its slots, unless earlier queues keep the pool busy.
@@ -183,13 +193,21 @@ func (p *pool) planFast(soon, wanted int) {
 	}
 }
 
-// planSlow offers only the free slots.
-func (p *pool) planSlow(now time.Time) {
+// planSlow offers the free slots, and with turns also those that become free soon. Each empty queue would cost
+// the whole patience, so misses make the same slots go to more queues at once: to 1, 1, 4, 36 and then 1,764.
+func (p *pool) planSlow(now time.Time, soon int) {
 	free, waiting := p.free()
 	free -= waiting
+	if !p.inOrder && soon >= 2*p.size { // in steps of all slots, so that offers seldom change
+		free = (free + soon - p.size) / p.size * p.size
+	}
+	if free < 0 {
+		p.misses = 0
+	}
+	left := free + min(free, p.size)*max(0, p.misses*p.misses-1)
 	take := func(w *Worker, most int) {
-		n := max(0, min(most, w.room()-w.offer.planned, free))
-		w.offer.planned, free = w.offer.planned+n, free-n
+		n := max(0, min(most, min(w.room(), free)-w.offer.planned, left))
+		w.offer.planned, left = w.offer.planned+n, left-n
 	}
 	for _, w := range p.order {
 		if w.offer.planned, w.offer.ahead = 0, 0; !w.offer.seemsEmpty() {
@@ -205,7 +223,7 @@ func (p *pool) planSlow(now time.Time) {
 	}
 	for _, w := range p.order {
 		if w.offer.seemsEmpty() {
-			w.offer.planned = max(0, min(w.room(), free))
+			w.offer.planned = max(0, min(w.room(), free, left))
 		}
 	}
 }
