@@ -63,6 +63,8 @@ func TestMisspelledFieldIsNotZero(t *testing.T) {
 		`{"user_id":1}`:                                                            "UserID",
 		`{"id":"order-7","_id":{"$oid":"65f0"}}`:                                   "",
 		`{"lines":[{"amount_cents":1},{"amountCents":500}]}`:                       "amount_cents",
+		`{"other":[{"id":{}}],"lines":[{"amount\u0043ents":5}]}`:                   "amount_cents",
+		`{"lines":[{"amountCents":1,"amount_cents":1}],"user_id":1}`:               "UserID",
 		`{"byname":{"a":{"AmountCents":500}}}`:                                     "amount_cents",
 		`{"userid":1,"user_id":1,"giftNote":"","discountCents":1,"other":{"a":1}}`: "",
 		`{"due_at":"2030-01-01T00:00:00Z","lines":[{"AMOUNT_CENTS":1},{},null]}`:   "",

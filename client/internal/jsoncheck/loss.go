@@ -29,11 +29,11 @@ func Marshal(value any) ([]byte, error) {
 // mayHaveLoss looks for the traces of a loss, so that most values need no reflection.
 func mayHaveLoss(text []byte) bool {
 	digits := 0
-	for _, b := range text {
+	for i, b := range text {
 		digits++
 		if b < '0' || b > '9' {
 			digits = 0
-		} else if digits == 16 {
+		} else if digits == 16 && (i < 16 || text[i-16] != '.') { // long fractions are common
 			return true
 		}
 	}
