@@ -3,11 +3,11 @@
 import { test, vi } from "vitest";
 import { Pool } from "../dist/engine/thread/pool.js";
 
-function share(t, slots, isOrdered) {
+function share(t, slots, isOrdered, length = 3) {
   vi.useFakeTimers({ toFake: ["performance", "setTimeout"] });
   t.onTestFinished(() => vi.useRealTimers());
   const pool = new Pool({ id: 1, slots, isOrdered });
-  const queues = [0, 1, 2].map(() => ({ held: 0, room: slots, flow: 0, flush() {} }));
+  const queues = Array.from({ length }, () => ({ held: 0, room: slots, pace: 0, flow: 0, flush() {} }));
   for (const queue of queues) pool.join(queue);
   const credits = async (ms = 0) => {
     pool.changed();
@@ -39,4 +39,26 @@ test.sequential("a queue with fast jobs does not starve the others", async (t) =
   const { queues, credits } = share(t, 1, false);
   Object.assign(queues[0], { held: 500, room: -499, flow: 1000 });
   t.expect(await credits()).toEqual([-499, 1, 0]);
+});
+
+test.sequential.for([false, true])("200 empty queues are all asked within a few turns (ordered: %s)", async (isOrdered, t) => {
+  const { credits } = share(t, 1, isOrdered, 200);
+  t.expect((await credits()).filter(Boolean)).toHaveLength(1);
+  t.expect(await credits(250)).toEqual(Array(200).fill(1));
+});
+
+test.sequential("a queue that delivers less than its offer gives up its turn immediately", async (t) => {
+  const { queues, credits, deliver } = share(t, 9, false);
+  t.expect(await credits()).toEqual([3, 3, 3]);
+  deliver(queues[0]);
+  t.expect(await credits()).toEqual([0, 4, 4]);
+});
+
+test.sequential.for([
+  [false, 40],
+  [true, 2],
+])("only queues that take turns fetch the jobs that can begin soon (ordered: %s)", async ([isOrdered, fetched], t) => {
+  const { queues, credits } = share(t, 2, isOrdered, 200);
+  for (const queue of queues.slice(0, 40)) queue.pace = 1;
+  t.expect((await credits()).reduce((sum, credit) => sum + credit)).toBe(fetched);
 });

@@ -137,7 +137,7 @@ export class Consumer implements Member, Subscriber, Sharer {
   }
 
   get flow(): number {
-    return this.#jobMs <= aheadMs && Math.max(this.#endedNow, this.#endedBefore) >= leastFlow ? this.#ahead() : 0;
+    return this.#jobMs <= aheadMs && Math.max(this.#endedNow, this.#endedBefore) >= leastFlow ? this.pace : 0;
   }
 
   flush(): void {
@@ -187,11 +187,11 @@ export class Consumer implements Member, Subscriber, Sharer {
   demand(): [number, number] {
     if (this.#pool) return this.#pool.demand(this);
     const free = this.#capacity - (this.#plan.batch ? this.#arrived : this.#leases.inUse);
-    return [this.#isPaused || this.#stop ? Math.min(free, 0) : free, this.#ahead()];
+    return [this.#isPaused || this.#stop ? Math.min(free, 0) : free, this.pace];
   }
 
   /** It also depends on the jobs that have just ended, because those that compute share one thread and not all slots. */
-  #ahead(): number {
+  get pace(): number {
     if (this.#isPaused || this.#stop || this.#plan.batch || this.#leases.lentSlots > 0) return 0;
     const bySlots = Math.floor((this.#capacity * aheadMs) / Math.max(this.#jobMs, 0.001));
     return Math.min(bySlots, Math.max(this.#endedNow, this.#endedBefore), maxAhead);

@@ -12,6 +12,8 @@ export interface Sharer {
   readonly held: number;
   /** The free slots by its own limit. It is not positive if the queue cannot fetch. */
   readonly room: number;
+  /** How many jobs it can begin soon, judged by those that have just ended. */
+  readonly pace: number;
   /** How many jobs it can fetch ahead. It is 0 unless its jobs free their slots all the time. */
   readonly flow: number;
   /** Its demand has changed. */
@@ -21,6 +23,8 @@ export interface Sharer {
 interface Share {
   free: number;
   ahead: number;
+  /** The smallest size of the open offer. A node may not know a larger one yet. */
+  least: number;
   /** Since when it has had an offer that it has not used up. */
   offeredAt: number | undefined;
   /** When it was last known to be empty, unless it has used up an offer since. */
@@ -31,11 +35,14 @@ interface Share {
 
 /**
  * Divides the shared slots of a Worker into credits. A job that is fetched in vain waits while others could run it, so a free
- * slot is offered to one queue at a time. Only queues that seem to be empty get the same slot together.
+ * slot is offered to one queue at a time. Queues that seem to be empty get the same slot together, and so do more and more
+ * of the others while offers find nothing. With turns, the pool also fetches the jobs that can begin soon.
  */
 export class Pool {
   /** In the order of their turns. */
   readonly #shares = new Map<Sharer, Share>();
+  /** Queues that have let an offer run out, since a job was last fetched in vain, or in a fixed order at all. */
+  #misses = 0;
   #willDivide = false;
   #timer: NodeJS.Timeout | undefined;
 
@@ -51,7 +58,7 @@ export class Pool {
   }
 
   join(queue: Sharer): void {
-    this.#shares.set(queue, { free: 0, ahead: 0, offeredAt: undefined, emptyAt: undefined, crowdedAt: -Infinity });
+    this.#shares.set(queue, { free: 0, ahead: 0, least: 0, offeredAt: undefined, emptyAt: undefined, crowdedAt: -Infinity });
   }
 
   demand(queue: Sharer): [free: number, ahead: number] {
@@ -63,7 +70,9 @@ export class Pool {
     const share = this.#shares.get(queue);
     if (!share) return;
     if (count >= share.free) share.offeredAt = share.emptyAt = undefined;
-    if (!this.sharing.isOrdered) {
+    if (this.sharing.isOrdered) this.#misses = 0;
+    else {
+      if (count < share.least) share.emptyAt = performance.now(); // a node sends all that it has
       this.#shares.delete(queue);
       this.#shares.set(queue, share);
     }
@@ -83,20 +92,26 @@ export class Pool {
   /** Queues with a flow count as holding no slot, because another queue's job gets one of theirs at once. */
   #divide(now: number): void {
     const { slots, isOrdered } = this.sharing;
-    let [open, flowing, busy] = [slots, 0, 0];
+    let [open, flowing, busy, pace] = [slots, 0, 0, 0];
     for (const [queue, share] of this.#shares) {
-      if (share.offeredAt !== undefined && now - share.offeredAt >= soonMs) share.emptyAt = now;
+      if (share.offeredAt !== undefined && now - share.offeredAt >= soonMs) {
+        if (share.emptyAt === undefined) this.#misses++;
+        share.emptyAt = now;
+      }
       if (queue.held > slots) share.crowdedAt = now;
       if (queue.flow > 0) flowing++;
-      else open -= queue.held;
+      else [open, pace] = [open - queue.held, pace + queue.pace];
       if (queue.flow === 0 && queue.room > 0 && share.emptyAt === undefined) busy++;
     }
-    let left = open;
+    // Short jobs are fetched in steps of all slots, so that offers seldom change.
+    const most = isOrdered || pace < 2 * slots ? open : Math.floor((open + pace - slots) / slots) * slots;
+    if (most < 0) this.#misses = 0;
+    let left = most + Math.min(most, slots) * Math.max(this.#misses ** 2 - 1, 0);
     let isProbing = false;
     for (const [queue, share] of this.#shares) {
-      let [free, ahead] = [Math.max(0, Math.min(queue.room, left)), 0];
+      let [free, ahead] = [Math.max(0, Math.min(queue.room, most, left)), 0];
       if (queue.flow > 0) {
-        const part = isOrdered ? left : Math.ceil(open / flowing);
+        const part = isOrdered ? Math.min(open, left) : Math.ceil(open / flowing);
         free = Math.min(queue.room, Math.max(part, 0) - queue.held);
         if (part > 0) ahead = Math.ceil(queue.flow / flowing);
         if (isOrdered && now - share.crowdedAt < soonMs) left = 0;
@@ -112,6 +127,7 @@ export class Pool {
   }
 
   #offer(queue: Sharer, share: Share, free: number, ahead: number, now: number): void {
+    share.least = share.offeredAt === undefined ? free : Math.min(share.least, free);
     share.offeredAt = free > 0 ? (share.offeredAt ?? now) : undefined;
     if (share.offeredAt !== undefined && now - share.offeredAt < soonMs) {
       this.#timer ??= setTimeout(
