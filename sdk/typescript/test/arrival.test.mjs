@@ -26,7 +26,7 @@ test("numbers of other languages keep their digits, or the job is dead", async (
   const queue = await newQueue();
   const other = client.queue(queue.name, { text: true });
   startWorker(t, queue, (job) => job.data);
-  for (const text of ["9007199254740993", '{"a":["\\\\",-1234567890123456789]}', "[1e999]"]) {
+  for (const text of ["9007199254740993", '{"a":["\\\\",-1234567890123456789]}', "[1e999]", '{"a":\n-1.5E+999}', "[0, 9007199254740993]"]) {
     t.expect((await failure((await other.send(text)).result())).reason).toMatch(/^invalid_payload: .*JavaScript would change/);
   }
   const fine = [2 ** 53, 2 ** 60, 1e20, 1e300, 0.1 + 0.2, '" 9007199254740993'];

@@ -1,5 +1,6 @@
 // What the cluster stores of a value that has a schema.
 
+import { deepStrictEqual } from "node:assert";
 import { randomUUID } from "node:crypto";
 import { test, vi } from "vitest";
 import { z } from "zod";
@@ -91,4 +92,29 @@ test.for(["test", new Date(7).toISOString(), [1]])("a wrong value does not pass 
 test("a result that its schema cannot restore is refused", async ({ expect }) => {
   const { state, error } = await run(new App("a").job("b", { result: z.any() }, () => new Set([1])));
   expect([state, error.message]).toEqual(["dead", expect.stringContaining("contains a Set")]);
+});
+
+test.for([
+  [{ a: [1.5, { b: null }], c: ["x"] }],
+  [{ a: undefined }],
+  [{ a: () => 1, b: Symbol("b") }],
+  [{ a: [-0] }],
+  [[() => 1]],
+  [{ [Symbol("a")]: 1 }],
+  [Object.assign(["a"], { extra: 1 })],
+  [Object.assign(["a"], { toJSON: () => "b" })],
+])("the schema checks what the reader will get of %o", async ([data], t) => {
+  const inputs = [];
+  await bodyFor(
+    z.any().refine((input) => inputs.push(input)),
+    data,
+  );
+  deepStrictEqual(inputs[0], JSON.parse(JSON.stringify(data)));
+  t.expect(inputs[0]).not.toBe(data);
+});
+
+test("a schema that changes its input leaves the sender's value alone", async (t) => {
+  const data = { names: ["b", "a"] };
+  await bodyFor(z.object({ names: z.any().transform((names) => names.sort()) }), data);
+  t.expect(data).toEqual({ names: ["b", "a"] });
 });

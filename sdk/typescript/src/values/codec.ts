@@ -6,7 +6,7 @@ import { choicesFor } from "./declared-fields.js";
 import { changedNumbers, guardNumbers } from "./json.js";
 import { Revival } from "./revival.js";
 import { type Issue, namesOf, type Schema, type Validated } from "./schema.js";
-import { LossError, restore, type Stored, write } from "./types.js";
+import { LossError, type Parsed, restore, type Stored, write } from "./types.js";
 
 type What = "payload" | "result" | "value";
 type Maybe<T> = T | Promise<T>;
@@ -58,8 +58,9 @@ export class Codec {
     if (value === undefined && this.#what !== "payload") return after(this.#check(undefined), () => ({ text: "" }));
     if (!this.#schema) return this.#checkTypes(this.#write(value));
     return after(this.inputOf(value), (given) => {
-      const stored = this.#write(given);
-      const input = this.#inputIn(stored);
+      const parsed: Parsed = {};
+      const stored = this.#write(given, parsed);
+      const input = parsed.value ?? this.#inputIn(stored);
       return after(this.#check(input, stored), (output) => {
         const choices = choicesFor(input, output, !this.#traits.isPartial);
         return after(this.#checkRepeatable(input, output), () =>
@@ -157,11 +158,11 @@ export class Codec {
     });
   }
 
-  #write(value: unknown): Stored {
+  #write(value: unknown, parsed?: Parsed): Stored {
     const notesGetters = this.#traits.notesGetters && !this.#schema;
     let stored: Stored;
     try {
-      stored = this.isText ? { text: checkText(`With the option text, the ${this.#what}`, value) } : write(value, notesGetters);
+      stored = this.isText ? { text: checkText(`With the option text, the ${this.#what}`, value) } : write(value, notesGetters, parsed);
     } catch (error) {
       if (hasCode(error, "invalid_payload")) throw error; // of a number that the job has received
       if (error instanceof LossError) throw this.#invalid(`The ${this.#what} ${error.message}`);

@@ -1,6 +1,7 @@
 // Finds the numbers that JSON.parse changes silently.
 
-const maybeHuge = /\d(?:\d{15}|[eE]\+?\d{3})/;
+/** It looks only at the start of a value, because long fractions and IDs in strings are common. */
+const maybeHuge = /(?:^|[\s,:[])-?(?:\d{16}|\d+(?:\.\d+)?[eE]\+?\d{3})/;
 const stringOrNumber = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.e+-]*/gi;
 
 /** Returns the text of each number that gets other digits, by its parsed value. Fractions may be rounded. */

@@ -14,6 +14,9 @@ export interface Stored {
   beyondJson?: string | undefined;
 }
 
+/** Gets a copy that equals what JSON.parse would return, if `write` has one anyway. */
+export type Parsed = { value?: unknown };
+
 const [plainPrefix, packedPrefix] = ["superjson:", "superjson+deflate:"];
 const maxPlainTypes = 1000;
 const maxUnpackedBytes = 16 << 20;
@@ -49,9 +52,10 @@ function marked(name: string, part: object): object {
 }
 
 /** Throws if a part of the value would be lost. The text is undefined where that of JSON.stringify is. */
-export function write(value: unknown, notesGetters = false): Stored {
-  const reader = new PlainReader();
+export function write(value: unknown, notesGetters = false, parsed?: Parsed): Stored {
+  const reader = new PlainReader(parsed !== undefined);
   const read = reader.read(value, 0);
+  if (parsed && reader.isPlain && reader.isExact) parsed.value = read;
   if (reader.isPlain) return { text: JSON.stringify(read) };
   const copier = new Copier(notesGetters);
   const copy = copier.copy(read, "");
@@ -86,36 +90,37 @@ export function restore({ text, types = "" }: Stored): unknown {
 class PlainReader {
   isPlain = true;
 
+  /** `isExact` becomes false if JSON leaves out or changes a part of the copy. */
+  constructor(public isExact: boolean) {}
+
   /** Returns an equal value, in which no getter runs a second time. It runs none of the user's proxies and methods. */
   read(part: unknown, depth: number): unknown {
+    if (typeof part === "string") return part;
     if (typeof part !== "object") {
       if (typeof part === "number" ? !Number.isFinite(part) : typeof part === "bigint") this.isPlain = false;
+      if (typeof part === "number" ? Object.is(part, -0) : typeof part !== "boolean") this.isExact = false;
       return part;
     }
     if (part === null) return part;
-    if (depth < maxQuickDepth && !kinds.isProxy(part)) {
-      if (Array.isArray(part)) return this.#readItems(part, depth + 1);
-      const isLiteral = part.constructor === Object && !("toJSON" in part) && !(Symbol.toStringTag in part);
-      if (isLiteral) return this.#readFields({ ...part }, depth + 1);
+    if (depth < maxQuickDepth && !kinds.isProxy(part) && !("toJSON" in part)) {
+      if (Array.isArray(part)) return this.#readItems([...part], depth + 1);
+      if (part.constructor === Object && !(Symbol.toStringTag in part)) return this.#readFields({ ...part }, depth + 1);
     }
     this.isPlain = false;
     return part;
   }
 
-  #readItems(items: unknown[], depth: number): unknown[] {
-    let copy = items;
-    for (let i = 0; i < items.length && this.isPlain; i++) {
-      if (typeof items[i] === "string") continue;
-      const item = this.read(items[i], depth);
+  #readItems(copy: unknown[], depth: number): unknown[] {
+    for (let i = 0; i < copy.length && this.isPlain; i++) {
+      const item = this.read(copy[i], depth);
       if (item === undefined) this.isPlain = false;
-      if (item === items[i]) continue;
-      if (copy === items) copy = [...items];
-      copy[i] = item;
+      if (item !== copy[i]) copy[i] = item;
     }
     return copy;
   }
 
   #readFields(copy: Record<string, unknown>, depth: number): object {
+    this.isExact &&= Object.getOwnPropertySymbols(copy).length === 0;
     for (const name in copy) {
       const field = copy[name];
       if (typeof field === "string") continue;
