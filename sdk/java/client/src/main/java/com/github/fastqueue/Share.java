@@ -6,13 +6,15 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.ToIntFunction;
 
 /**
  * Slots that the queues of a worker share. Callers hold the gate.
  *
  * <p>A job that is fetched in vain waits while other workers could run it. So a free slot is
- * offered to the queue whose turn it is, and to the next one only if nothing comes soon. Only short
- * jobs are fetched from several queues at once.
+ * offered to the queue whose turn it is, and to the next one only if nothing comes soon. Each empty
+ * queue would cost that wait, so misses make the same slots go to more queues at once: to 1, 1, 4,
+ * 36 and then 1,764. With turns, the worker also fetches the jobs that can begin within a tick.
  */
 final class Share {
   /** For how many more jobs there are slots, which can be negative, and how many may come ahead. */
@@ -20,6 +22,7 @@ final class Share {
 
   private static final class Offer {
     long size;
+    long least; // since it was opened. The node may not know a larger size yet
     double since = Clock.NEVER; // since when it has not been used up
     double emptyAt = Clock.NEVER; // when the queue was last empty; NEVER: it seems to have jobs
   }
@@ -42,6 +45,7 @@ final class Share {
   private final List<Slots> line = new ArrayList<>(); // the first one has the turn
   private final Map<Slots, Offer> offers = new HashMap<>();
   private final Map<Slots, Room> rooms = new HashMap<>(); // only the loop uses it, and the timer
+  private long misses; // offers that have run out since a job came in vain, or in order at all
   private boolean hasTimer;
   private double turned = Clock.LONG_AGO;
 
@@ -70,7 +74,7 @@ final class Share {
   }
 
   boolean hasRoomToReturn() {
-    return line.stream().mapToInt(Slots::running).sum() - returning < limit;
+    return sum(Slots::running) - returning < limit;
   }
 
   void begin(Slots member, double now) {
@@ -91,7 +95,10 @@ final class Share {
     if (count >= offer.size) {
       offer.since = Clock.NEVER;
       offer.emptyAt = Clock.NEVER;
+    } else if (takesTurns && count < offer.least) { // a node sends all that it has
+      offer.emptyAt = Clock.now();
     }
+    misses = takesTurns ? misses : 0;
     rooms.clear();
     wake.run();
   }
@@ -106,27 +113,44 @@ final class Share {
   }
 
   private void startOthers(Slots member) {
-    line.stream().filter(one -> one != member).forEach(Slots::startNext);
+    int free = limit - sum(Slots::running);
+    for (int i = 0; i < line.size() && free > 0; i++) {
+      if (line.get(i) != member) {
+        line.get(i).startNext();
+      }
+      free -= line.get(i).ready();
+    }
+  }
+
+  private int sum(ToIntFunction<Slots> count) {
+    return line.stream().mapToInt(count).sum();
   }
 
   private void plan(double now) {
-    boolean isFast =
-        line.stream().mapToInt(Slots::pace).sum() >= limit * Math.max(4, line.size() / 2.0);
-    long left =
-        isFast ? limit : limit - line.stream().mapToInt(one -> one.running() + one.ready()).sum();
+    for (Offer offer : offers.values()) {
+      if (now - offer.since >= soon) {
+        misses += offer.emptyAt == Clock.NEVER ? 1 : 0;
+        offer.emptyAt = now;
+      }
+    }
+    int pace = sum(Slots::pace);
+    int busy = sum(one -> offers.get(one).emptyAt == Clock.NEVER ? 1 : 0);
+    boolean isFast = pace >= limit * Math.max(4, busy / 2.0);
+    int taken = sum(one -> one.running() + one.ready());
+    // Short jobs are fetched in steps of all slots, so that offers seldom change.
+    int most = takesTurns && pace >= 2 * limit ? (pace - taken) / limit * limit : limit - taken;
+    misses = most < 0 ? 0 : misses;
+    long left = isFast ? limit : most + Math.min(most, limit) * Math.max(misses * misses - 1, 0);
     boolean isAsking = false;
     double due = Clock.NEVER;
     for (Slots one : line) {
       Offer offer = offers.get(one);
       Room room = one.ownRoom();
-      if (now - offer.since >= soon) {
-        offer.emptyAt = now;
-      }
       boolean seemsEmpty = offer.emptyAt < Clock.NEVER;
       if (left <= 0 || (isAsking && !seemsEmpty)) {
         room = new Room(0, 0);
       } else if (!isFast) {
-        room = new Room(Math.max(Math.min(room.free(), left), 0), 0);
+        room = new Room(Math.max(Math.min(room.free(), Math.min(most, left)), 0), 0);
         left -= seemsEmpty ? 0 : room.free();
         isAsking |= room.free() > 0 && now - offer.emptyAt > FRESH;
       } else if (!takesTurns
@@ -135,6 +159,7 @@ final class Share {
         left -= one.concurrency;
       }
       offer.size = room.free();
+      offer.least = offer.since == Clock.NEVER ? offer.size : Math.min(offer.least, offer.size);
       offer.since = room.free() > 0 ? Math.min(offer.since, now) : Clock.NEVER;
       if (now - offer.since < soon) {
         due = Math.min(due, offer.since + soon);
