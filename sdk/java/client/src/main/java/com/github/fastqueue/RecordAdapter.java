@@ -48,10 +48,11 @@ final class RecordAdapter extends TypeAdapter<Object> {
 
   @Override
   public void write(JsonWriter out, Object value) throws IOException {
+    TypeAdapter<Object> byClass = gson.getAdapter(Object.class);
     out.beginObject();
     for (int i = 0; i < names.size(); i++) {
       try {
-        gson.getAdapter(Object.class).write(out.name(names.get(i)), accessors.get(i).invoke(value));
+        byClass.write(out.name(names.get(i)), accessors.get(i).invoke(value));
       } catch (ReflectiveOperationException e) {
         throw failure(e);
       }
@@ -61,7 +62,6 @@ final class RecordAdapter extends TypeAdapter<Object> {
 
   @Override
   public Object read(JsonReader in) throws IOException {
-    String path = in.getPath();
     var values = new Object[names.size()];
     var isGiven = new boolean[names.size()];
     in.beginObject();
@@ -78,8 +78,8 @@ final class RecordAdapter extends TypeAdapter<Object> {
     for (int i = 0; i < values.length; i++) {
       if (!isGiven[i]) {
         if (types.get(i).getRawType() != Optional.class) {
-          throw new JsonParseException(
-              path + "." + names.get(i) + " is missing. Only an Optional can be left out.");
+          String path = in.getPreviousPath() + "." + names.get(i);
+          throw new JsonParseException(path + " is missing. Only an Optional can be left out.");
         }
         values[i] = Optional.empty();
       }
