@@ -204,7 +204,11 @@ func (p *pool) planSlow(now time.Time, soon int) {
 	if free < 0 {
 		p.misses = 0
 	}
-	left := free + min(free, p.size)*max(0, p.misses*p.misses-1)
+	more := p.misses*p.misses - 1
+	if p.inOrder { // a few queues keep their priorities
+		more = p.misses*p.misses - 16
+	}
+	left := free + min(free, p.size)*max(0, more)
 	take := func(w *Worker, most int) {
 		n := max(0, min(most, min(w.room(), free)-w.offer.planned, left))
 		w.offer.planned, left = w.offer.planned+n, left-n

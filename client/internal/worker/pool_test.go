@@ -41,10 +41,10 @@ func offered(p *pool) (slots int) {
 }
 
 func TestMissesAskMoreQueuesAtOnce(t *testing.T) {
-	for _, inOrder := range []bool{false, true} {
+	for inOrder, lastAsked := range map[bool][]int{false: {0, 1, 5, 41, 199}, true: {0, 1, 2, 3, 4, 14, 199}} {
 		synctest.Test(t, func(t *testing.T) {
 			p, sleep := sharedWorkers(t, 200, 1, inOrder)
-			for _, next := range []int{0, 1, 5, 41, 199} {
+			for _, next := range lastAsked {
 				if p.order[next].offer.slots != 1 || next < 199 && p.order[next+1].offer.slots != 0 {
 					t.Fatalf("in order: %t: queue %d is not the last one with an offer", inOrder, next)
 				}

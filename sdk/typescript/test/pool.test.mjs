@@ -44,7 +44,12 @@ test.sequential("a queue with fast jobs does not starve the others", async (t) =
 test.sequential.for([false, true])("200 empty queues are all asked within a few turns (ordered: %s)", async (isOrdered, t) => {
   const { credits } = share(t, 1, isOrdered, 200);
   t.expect((await credits()).filter(Boolean)).toHaveLength(1);
-  t.expect(await credits(250)).toEqual(Array(200).fill(1));
+  t.expect(await credits(isOrdered ? 350 : 250)).toEqual(Array(200).fill(1));
+});
+
+test.sequential("a few empty queues let no later queue overtake", async (t) => {
+  const { credits } = share(t, 1, true, 4);
+  t.expect(await credits(110)).toEqual([1, 1, 1, 0]);
 });
 
 test.sequential("a queue that delivers less than its offer gives up its turn immediately", async (t) => {

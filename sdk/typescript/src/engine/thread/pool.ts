@@ -106,7 +106,7 @@ export class Pool {
     // Short jobs are fetched in steps of all slots, so that offers seldom change.
     const most = isOrdered || pace < 2 * slots ? open : Math.floor((open + pace - slots) / slots) * slots;
     if (most < 0) this.#misses = 0;
-    let left = most + Math.min(most, slots) * Math.max(this.#misses ** 2 - 1, 0);
+    let left = most + Math.min(most, slots) * Math.max(this.#misses ** 2 - (isOrdered ? 16 : 1), 0); // a few queues keep their order
     let isProbing = false;
     for (const [queue, share] of this.#shares) {
       let [free, ahead] = [Math.max(0, Math.min(queue.room, most, left)), 0];

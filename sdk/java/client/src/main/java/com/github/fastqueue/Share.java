@@ -140,7 +140,8 @@ final class Share {
     // Short jobs are fetched in steps of all slots, so that offers seldom change.
     int most = takesTurns && pace >= 2 * limit ? (pace - taken) / limit * limit : limit - taken;
     misses = most < 0 ? 0 : misses;
-    long left = isFast ? limit : most + Math.min(most, limit) * Math.max(misses * misses - 1, 0);
+    long more = misses * misses - (takesTurns ? 1 : 16); // a few queues keep their priorities
+    long left = isFast ? limit : most + Math.min(most, limit) * Math.max(more, 0);
     boolean isAsking = false;
     double due = Clock.NEVER;
     for (Slots one : line) {
