@@ -60,12 +60,12 @@ func (n *Node) proposeUnderPressure(ctx context.Context, stage pressure.Stage, c
 	rejected := n.judgeWrites(stage, c.Principal, pressure.OfCommand(c))
 	// Workers create their queues when they start, and must learn that these exist.
 	if !rejected.Any() || n.FSM().HasQueue(c.GetCreateQueue().GetName()) {
-		return n.proposeWhole(ctx, c)
+		return n.proposePaced(ctx, c)
 	}
 	if rejected.All() {
 		return nil, errDiskLow()
 	}
-	result, err := n.proposeWhole(ctx, rejected.Command(c))
+	result, err := n.proposePaced(ctx, rejected.Command(c))
 	return rejected.Result(result), err
 }
 

@@ -1,0 +1,70 @@
+package cluster
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
+
+const (
+	heavyPublishBytes   = 1 << 20 // of copies
+	longestPublishPause = 2 * time.Second
+)
+
+// publishPace lets a node have heavy publishes under way for only half of the time.
+//
+// A publish of 64 KB to 100 subscribers is a small log entry, but writes 6.4 MB. If that takes 50 ms
+// and the next one follows immediately, each send to another queue waits 50 ms. So the result waits
+// for another 50 ms, in which the store also flushes. The publisher's node holds the result, and not
+// the leader, because a merged command also carries the writes of other clients.
+type publishPace struct {
+	mu             sync.Mutex
+	counted, until time.Time // when the last publish was applied, and when its pause ends
+}
+
+// add counts a publish that has just been applied, and returns its pause. Concurrent ones share their time.
+func (p *publishPace) add(began time.Time) time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	now := time.Now()
+	busy := min(now.Sub(began), now.Sub(p.counted))
+	pause := min(max(0, p.until.Sub(now.Add(-busy)))+busy, longestPublishPause)
+	p.counted, p.until = now, now.Add(pause)
+	return pause
+}
+
+// pauseAfter returns how long the result of a command waits. It leaves time to respond.
+func (n *Node) pauseAfter(c *fsmpb.Command, began, deadline time.Time) time.Duration {
+	if f := n.FSM(); f == nil || f.PublishedBytes(c) < heavyPublishBytes {
+		return 0
+	}
+	return min(n.publishPace.add(began), time.Until(deadline)/2)
+}
+
+// proposePaced is proposeWhole with the pause. Commands without a deadline have no client.
+func (n *Node) proposePaced(ctx context.Context, c *fsmpb.Command) (*fsmpb.Result, error) {
+	began := time.Now()
+	result, err := n.proposeWhole(ctx, c)
+	if deadline, ok := ctx.Deadline(); ok && err == nil {
+		time.Sleep(n.pauseAfter(c, began, deadline))
+	}
+	return result, err
+}
+
+// paced returns a function that calls done after the pause for a part.
+func (n *Node) paced(p *fsmpb.Part, deadline time.Time, done fsm.PartDone) fsm.PartDone {
+	began := time.Now()
+	return func(results []*fsmpb.OperationResult, doubt bool, err *fsm.Error) {
+		c := &fsmpb.Command{Op: &fsmpb.Command_Merged{Merged: &fsmpb.Merged{Parts: []*fsmpb.Part{p}}}}
+		if err == nil {
+			if pause := n.pauseAfter(c, began, deadline); pause > 0 {
+				time.AfterFunc(pause, func() { done(results, doubt, nil) })
+				return
+			}
+		}
+		done(results, doubt, err)
+	}
+}

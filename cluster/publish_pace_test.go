@@ -1,0 +1,116 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
+
+// A commit takes about 200 ms, so a result with a pause takes at least 400 ms.
+func TestOnlyHeavyPublishesPause(t *testing.T) {
+	t.Parallel()
+	const sync = 200 * time.Millisecond
+	onSlowDisks(t, sync, func(c *virtualCluster) {
+		create := func(name string, s *fsmpb.QueueSettings) {
+			c.propose(0, &fsmpb.Command{Op: &fsmpb.Command_CreateQueue{CreateQueue: &fsmpb.CreateQueue{Name: name, Settings: s}}})
+		}
+		create("topic", &fsmpb.QueueSettings{Topic: 1, DeduplicationWindowS: 300})
+		for i := range 20 {
+			create(fmt.Sprint("subscriber", i), &fsmpb.QueueSettings{Topics: []string{"topic"}, MaxLength: 100, VisibilityTimeoutS: 30})
+		}
+		heavy := sendCommand("topic", strings.Repeat("x", 64<<10))
+		event := heavy.GetSendMessage().Messages[0]
+
+		request := func(command *fsmpb.Command, limit time.Duration) func() {
+			return func() {
+				ctx, cancel := context.WithTimeout(context.Background(), limit)
+				defer cancel()
+				if _, err := c.nodes[0].Propose(ctx, command); err != nil || ctx.Err() != nil {
+					c.t.Errorf("the request has the error %v, and its context %v", err, ctx.Err())
+				}
+			}
+		}
+		merged := func(o *fsmpb.Operation) func() {
+			return func() {
+				if r := <-c.merge(0, "", o, testDeadline); r.err != nil || r.results[0].Error != nil {
+					c.t.Errorf("the part has failed: %v", r)
+				}
+			}
+		}
+		for name, test := range map[string]struct {
+			do     func()
+			pauses bool
+		}{
+			"a heavy request":         {request(heavy, testDeadline), true},
+			"a heavy part":            {merged(&fsmpb.Operation{Queue: "topic", Send: event}), true},
+			"a request with no time":  {request(heavy, sync*3/2), false},
+			"a small publish":         {request(sendCommand("topic", "x"), testDeadline), false},
+			"a large send to a queue": {merged(&fsmpb.Operation{Send: event}), false},
+		} {
+			time.Sleep(time.Second)
+			began := time.Now()
+			test.do()
+			if took := time.Since(began); (took >= 2*sync) != test.pauses {
+				c.t.Errorf("%s takes %s", name, took)
+			}
+		}
+
+		// The pause blocks no other write of the same caller.
+		publish := c.merge(0, "", &fsmpb.Operation{Queue: "topic", Send: event}, testDeadline)
+		time.Sleep(sync * 5 / 4)
+		began := time.Now()
+		merged(sendOperation(1))()
+		if took := time.Since(began); took > sync*5/4 {
+			c.t.Errorf("a send during the pause takes %s", took)
+		}
+		<-publish
+
+		wantEveryWayCounted(c.t, c.nodes[0].FSM(), event, 20*len(event.Content))
+	})
+}
+
+func wantEveryWayCounted(t testing.TB, f *fsm.FSM, event *fsmpb.NewMessage, bytes int) {
+	queued := []*fsmpb.QueuedMessage{{Queue: "topic", Message: event}}
+	change := &fsmpb.VisibilityChange{Send: queued}
+	part := func(o *fsmpb.Operation) *fsmpb.Command {
+		parts := []*fsmpb.Part{{Queue: "topic", Operations: []*fsmpb.Operation{o}}}
+		return &fsmpb.Command{Op: &fsmpb.Command_Merged{Merged: &fsmpb.Merged{Parts: parts}}}
+	}
+	for i, c := range []*fsmpb.Command{
+		{Op: &fsmpb.Command_DeleteMessage{DeleteMessage: &fsmpb.DeleteMessage{Send: queued}}},
+		{Op: &fsmpb.Command_ChangeVisibility{ChangeVisibility: &fsmpb.ChangeVisibility{Changes: []*fsmpb.VisibilityChange{change}}}},
+		part(&fsmpb.Operation{Send: event}),
+		part(&fsmpb.Operation{FollowUps: queued}),
+		part(&fsmpb.Operation{Change: change}),
+	} {
+		if got := f.PublishedBytes(c); got != bytes {
+			t.Errorf("command %d publishes %d bytes, want %d", i, got, bytes)
+		}
+	}
+}
+
+func TestConcurrentPublishersShareHalfOfTheTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const ms = time.Millisecond
+		var p publishPace
+		began := time.Now()
+		for i, step := range []struct{ after, pause time.Duration }{
+			{50 * ms, 50 * ms}, {0, 50 * ms}, {50 * ms, 100 * ms}, {time.Minute, longestPublishPause},
+		} {
+			time.Sleep(step.after)
+			if got := p.add(began); got != step.pause {
+				t.Errorf("publish %d pauses for %s, want %s", i, got, step.pause)
+			}
+		}
+		time.Sleep(time.Minute)
+		if got := p.add(time.Now().Add(-ms)); got != ms {
+			t.Errorf("a later publish of 1 ms pauses for %s", got)
+		}
+	})
+}
