@@ -138,6 +138,46 @@ func TestTextIsFoundInEveryStoredForm(t *testing.T) {
 	d.close()
 }
 
+// The plain search is strings.Contains on each body.
+func TestSearchesAgreeWithThePlainSearch(t *testing.T) {
+	texts := []string{
+		"Müller", "müller", "MÜLLER", `M\u00fcller`, "Mu\u0308ller", `"a"`, `\"a\"`, "<b>", `\u003cb\u003e`,
+		"a\nb", `a\nb`, "\x00\x01", "\n", "xxM", "in the group",
+	}
+	dir := t.TempDir()
+	d := newDriver(t, dir)
+	d.apply(createQueue("q"))
+	var bodies []string
+	for _, size := range []int{2, 200, 20_000} { // the filler compresses well
+		for _, text := range texts[:len(texts)-3] {
+			bodies = append(bodies, strings.Repeat("x", size)+text)
+		}
+	}
+	d.apply(sendBodies("q", "in the group", bodies...))
+	for range 2 { // in memory, and on disk
+		for _, text := range texts {
+			want := slices.DeleteFunc(slices.Clone(bodies), func(b string) bool { return !strings.Contains(b, text) })
+			for _, filter := range []*fsmpb.MessageFilter{{Text: text}, {Text: "x", MoreTexts: []string{text}}} {
+				peek := &fsmpb.PeekMessages{Queue: "q", Filter: filter, Limit: 100}
+				peeked := d.query(&fsmpb.Query{Op: &fsmpb.Query_PeekMessages{PeekMessages: peek}}).GetPeek().Messages
+				found := d.search(&fsmpb.SearchJobs{Filter: filter, Limit: 100}, maxSearchWork).Jobs
+				for _, jobs := range [][]*fsmpb.PeekedMessage{peeked, found} {
+					hasBody := func(m *fsmpb.PeekedMessage, body string) bool {
+						content := &fsmpb.Content{}
+						return decode(m.Message.Content, content) == nil && content.Body == body
+					}
+					if !slices.EqualFunc(jobs, want, hasBody) {
+						t.Errorf("{%v} finds %d jobs, which are not the %d of the plain search", filter, len(jobs), len(want))
+					}
+				}
+			}
+		}
+		d.close()
+		d.open(dir)
+	}
+	d.close()
+}
+
 func TestSearchSkipsWhatCannotMatch(t *testing.T) {
 	d := newDriver(t, t.TempDir())
 	defer d.close()
