@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"iter"
 	"net/url"
+	"strconv"
 
 	"github.com/go-json-experiment/json"
 )
@@ -41,6 +42,7 @@ func (c *Client) Jobs(ctx context.Context, f Filter, prefix ...Prefix) iter.Seq2
 	if err != nil {
 		return onlyError[Peeked](err)
 	}
+	query.Set("limit", strconv.Itoa(firstPage))
 	return cursorPages(ctx, c, "/jobs", query, "jobs", jobsOf)
 }
 

@@ -83,6 +83,9 @@ func cursorPages[T any](
 				return
 			}
 			q.Set("after", page.Next)
+			if q.Has("limit") && len(items(&page)) >= firstPage {
+				q.Set("limit", strconv.Itoa(MaxBatch))
+			}
 		}
 	}
 }

@@ -186,7 +186,7 @@ func (o *sendOptions) printResult(c *cobra.Command, api *client.Client, queue st
 		err = cli.Partly(fmt.Errorf("the job was sent, but the wait has failed: %w\nTo wait again: %s", err, w.again(c)))
 	}
 	if o.out.JSON() {
-		return errors.Join(err, PrintID(c, &o.out, sent))
+		return errors.Join(err, PrintID(c.OutOrStdout(), &o.out, sent))
 	}
 	return err
 }
@@ -221,16 +221,16 @@ func PrintSent(c *cobra.Command, out *cli.Output, sent client.Sent, ifExists cli
 	} else if sent.Duplicate {
 		c.PrintErrln("Nothing was sent, because an earlier message has the same key. This is its ID:")
 	}
-	return PrintID(c, out, sent)
+	return PrintID(c.OutOrStdout(), out, sent)
 }
 
 // PrintID prints the ID of a message.
-func PrintID(c *cobra.Command, out *cli.Output, sent client.Sent) error {
+func PrintID(w io.Writer, out *cli.Output, sent client.Sent) error {
 	response := struct {
 		client.Sent
 		Status string `json:"status"`
 	}{sent, "sent"}
-	return out.Print(c.OutOrStdout(), response, func(t *tabwriter.Writer) { fmt.Fprintln(t, sent.MessageID) })
+	return out.Print(w, response, func(t *tabwriter.Writer) { fmt.Fprintln(t, sent.MessageID) })
 }
 
 // checkKeys returns an error for keys that every node would reject, or that have no use.

@@ -57,16 +57,17 @@ func (p *prefixFlags) preview(c *cobra.Command, api *client.Client) ([]client.Qu
 		err := fmt.Errorf("no queue for which you have a permission begins with %q", p.prefix)
 		return nil, cli.WithExitCode(err, cli.ExitNotFound)
 	}
-	t := tabwriter.NewWriter(c.OutOrStdout(), 0, 0, 2, ' ', 0)
-	fmt.Fprintln(t, "QUEUE\tMESSAGES\tSTATE\tNEEDED BY")
-	for _, q := range all {
-		needs := q.NeededBy
-		needs.Schedules += q.Schedules
-		fmt.Fprintf(t, "%s\t%d\t%s\t%s\n", q.Name, q.MessageCount, stateOf(&q), shownNeeds(needs))
-	}
+	err = new(cli.Output).Print(c.OutOrStdout(), nil, func(t *tabwriter.Writer) {
+		fmt.Fprintln(t, "QUEUE\tMESSAGES\tSTATE\tNEEDED BY")
+		for _, q := range all {
+			needs := q.NeededBy
+			needs.Schedules += q.Schedules
+			fmt.Fprintf(t, "%s\t%d\t%s\t%s\n", q.Name, q.MessageCount, stateOf(&q), shownNeeds(needs))
+		}
+	})
 	isLast := func(q client.QueueDetails) bool { return q.Topic || q.Limiter }
 	last := slices.DeleteFunc(slices.Clone(all), func(q client.QueueDetails) bool { return !isLast(q) })
-	return append(slices.DeleteFunc(all, isLast), last...), t.Flush()
+	return append(slices.DeleteFunc(all, isLast), last...), err
 }
 
 // shownNeeds returns the column NEEDED BY of a preview.

@@ -280,12 +280,12 @@ func newScheduleRunCommand() *cobra.Command {
 			return fmt.Errorf("run schedule %s: %w", args[0], err)
 		}
 		if !sent.Duplicate {
-			return job.PrintID(c, &out, sent)
+			return job.PrintID(c.OutOrStdout(), &out, sent)
 		}
 		schedule, err := api.Schedule(c.Context(), args[0])
 		if err != nil { // the run has succeeded, and only its explanation is unknown
 			c.PrintErrln("An earlier message has the same key. This is its ID:")
-			return job.PrintID(c, &out, sent)
+			return job.PrintID(c.OutOrStdout(), &out, sent)
 		}
 		c.PrintErrln("If the last job was in its backoff, it runs again now.")
 		return job.PrintSent(c, &out, sent, schedule.Message.IfExists)
