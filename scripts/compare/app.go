@@ -28,7 +28,7 @@ func declareApp(s shape) (a *app.App, queues []string) {
 			o = app.Options[string]{MaxFinished: max(1, int(float64(s.history)*weights.share(i)))}
 		}
 		if s.labels {
-			o.Labels = []string{"order", "region"}
+			setIfKnown(&o, "Labels", []string{"order", "region"})
 		}
 		if s.once {
 			o.DeduplicationWindow = onceWindow

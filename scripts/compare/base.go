@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 )
@@ -63,6 +64,13 @@ func buildBase(ctx context.Context, source, work string) (*base, error) {
 		[]string{"cp", "go.mod", "go.sum", work},
 		[]string{"go", "mod", "edit", "-replace", "github.com/fastqueue/fastqueue=" + source, module},
 		[]string{"go", "build", "-mod=mod", "-modfile", module, "-o", b.program, "."})
+}
+
+// setIfKnown sets a field of a struct that the client of a base may lack.
+func setIfKnown(options any, name string, value any) {
+	if field := reflect.ValueOf(options).Elem().FieldByName(name); field.IsValid() {
+		field.Set(reflect.ValueOf(value))
+	}
 }
 
 // measureBase measures shapes once with the Go client of the base.

@@ -41,7 +41,7 @@ func (s shape) cluster() string {
 		return "zones"
 	case s.library != "":
 		return "libraries"
-	case s.name == jobsMemory, s.name == jobsExpiring, s.count > 0:
+	case s.name == jobsMemory, s.name == jobsExpiring, s.count > 0, s.beside != nil, s.calls > 0:
 		return s.name
 	}
 	return "shared"

@@ -71,7 +71,9 @@ func (f *fastQueue) start(ctx context.Context, dir string) error {
 	}
 	password := rand.Text()
 	f.env = []string{"FASTQUEUE_ADMIN_PASSWORD=" + password, "FASTQUEUE_JOIN_TOKEN=" + rand.Text() + rand.Text()}
-	if f.admin, err = client.New(client.Config{URLs: f.urls, Username: "admin", Password: password, APIDefaults: true}); err != nil {
+	config := client.Config{URLs: f.urls, Username: "admin", Password: password}
+	setIfKnown(&config, "APIDefaults", true)
+	if f.admin, err = client.New(config); err != nil {
 		return err
 	}
 	if err := f.serve(ctx); err != nil {
@@ -186,7 +188,8 @@ func (f *fastQueue) connect(ctx context.Context, node int, s shape, number int) 
 		share.served, share.skew = f.queues, newSkew(len(f.queues))
 	}
 	_, err = c.Queue(ctx, f.queues[0]) // the client connects with its first request
-	return &fastQueueConnection{client: c, plain: plain, shape: s, number: number, queueShare: share}, err
+	env := []string{"FASTQUEUE_URL=" + f.urls[node], "FASTQUEUE_API_KEY=" + f.key}
+	return &fastQueueConnection{client: c, plain: plain, shape: s, program: f.program, env: env, number: number, queueShare: share}, err
 }
 
 // logIndex returns how many log entries the cluster has applied.

@@ -18,6 +18,9 @@ type fastQueueConnection struct {
 	client *client.Client
 	plain  *client.Client // never opens a stream
 	shape  shape
+
+	program string   // the binary of the nodes
+	env     []string // with which its commands reach the node
 	queueShare
 
 	number   int           // position among the clients

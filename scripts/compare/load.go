@@ -47,6 +47,8 @@ func newLoad(o *options, system system, disk *disk, s shape) *load {
 	case s.count > 0:
 		l.shape = s.scaled(o.scale)
 		l.duration = time.Duration(s.fill+s.count) * timePerJob
+	case s.beside != nil: // the copies first fill the memtables
+		l.warmUp = l.duration / 2
 	case s.library == java:
 		l.warmUp = javaWarmUp
 	case s.library == typeScript: // it compiles while it runs
@@ -81,8 +83,12 @@ func (l *load) measure(ctx context.Context) (figure, error) {
 	if err != nil {
 		return figure{}, err
 	}
-	callers, s, err := l.run(ctx, m, connections)
+	stop, err := l.prepareFeature(ctx, connections[0])
 	if err != nil {
+		return figure{}, err
+	}
+	callers, s, err := l.run(ctx, m, connections)
+	if err = errors.Join(err, stop()); err != nil {
 		return figure{}, err
 	}
 	after, err := l.disk.written()
@@ -104,6 +110,11 @@ func (l *load) run(ctx context.Context, m *meter, connections []connection) (cal
 		return l.paced(ctx, m, connections)
 	}
 	callers = l.callers(connections)
+	if l.shape.calls > 0 {
+		var failed error
+		s, err = m.observe(func() { failed = l.runCount(ctx, callers, l.shape.calls) })
+		return callers, s, errors.Join(failed, err)
+	}
 	err = l.withWorkers(ctx, func(ctx context.Context) (err error) {
 		if l.shape.burst {
 			s, err = l.bursts(ctx, m, callers)

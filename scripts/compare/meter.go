@@ -232,11 +232,11 @@ func childProcesses() (map[int][]int, error) {
 	return children, nil
 }
 
-// ownCPU returns the CPU time of this program.
+// ownCPU returns the CPU time of this program, and of its commands that have exited.
 func ownCPU() (time.Duration, error) {
-	var r syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &r); err != nil {
+	var r, children syscall.Rusage
+	if err := errors.Join(syscall.Getrusage(syscall.RUSAGE_SELF, &r), syscall.Getrusage(syscall.RUSAGE_CHILDREN, &children)); err != nil {
 		return 0, fmt.Errorf("read own CPU time: %w", err)
 	}
-	return time.Duration(r.Utime.Nano() + r.Stime.Nano()), nil
+	return time.Duration(r.Utime.Nano() + r.Stime.Nano() + children.Utime.Nano() + children.Stime.Nano()), nil
 }

@@ -56,7 +56,7 @@ func parseOptions(args []string) (*options, error) {
 	f.IntVar(&o.rounds, "rounds", 5, "number of rounds; 0 runs only --waiting, --sizing and --profiles")
 	f.DurationVar(&o.duration, "duration", 3*time.Second, "duration of each measurement, without its warm-up")
 	f.StringVar(&systems, "systems", strings.Join([]string{fastQueueWAL, natsAlways, natsDefault, rabbitQuorum}, ","), "systems to measure: some of "+strings.Join(systemNames(), ","))
-	f.StringVar(&chosen, "shapes", strings.Join(documentedShapes(), ","), "loads to measure: all, zones, producers, or some of "+strings.Join(shapeNames(), ","))
+	f.StringVar(&chosen, "shapes", strings.Join(documentedShapes(), ","), "loads to measure: all, zones, producers, features, or some of "+strings.Join(shapeNames(), ","))
 	f.StringVar(&waiting, "waiting", "", "also measure jobs of FastQueue with this many ready messages, for example 1000000,10000000; needs tens of GB of disk space")
 	f.BoolVar(&o.singles, "waiting-singles", false, "send the messages of --waiting one by one from 1,600 callers, and not in batches")
 	f.IntVar(&o.groups, "waiting-groups", 0, "spread the messages and jobs of --waiting over this many groups, for example 1000")
@@ -148,10 +148,10 @@ func (o *options) validate(rest []string) error {
 
 func (o *options) hasBase() bool { return o.base != "" || o.baseProgram != "" }
 
-// expandGroups replaces "all", "zones" and "producers" by the names of their shapes.
+// expandGroups replaces "all", "zones", "producers" and "features" by the names of their shapes.
 func expandGroups(chosen []string) (names []string) {
 	for _, choice := range chosen {
-		if !slices.Contains([]string{"all", "zones", "producers"}, choice) {
+		if !slices.Contains([]string{"all", "zones", "producers", "features"}, choice) {
 			names = append(names, choice)
 			continue
 		}

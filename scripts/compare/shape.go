@@ -45,6 +45,11 @@ type shape struct {
 	once    bool // each job has its own key, and IfExistsOnce
 
 	jobTime time.Duration // each job takes a random time with this mean
+
+	// See feature.go.
+	beside  func(connection, context.Context) error // another client repeats this call
+	backlog int                                     // jobs in the queue before the first call
+	calls   int                                     // that are measured; 0 means all within the duration
 }
 
 func (s shape) bodyBytes() int { return cmp.Or(s.body, smallBody) }
@@ -86,7 +91,7 @@ func (s shape) hasRate() bool { return !s.burst && s.pace == 0 }
 
 // shapes returns all shapes in the order of the measurement.
 func shapes() []shape {
-	return []shape{
+	return append([]shape{
 		{name: sends1600, title: "sends, 1,600 callers in 16 clients", clients: 16, callers: 100, messages: 1, call: connection.send},
 		jobsOf512(),
 		{name: jobsMedium, title: "jobs of 2 KiB, 512 at a time", clients: 16, callers: 32, messages: 1, call: connection.send, jobs: true, body: mediumBody},
@@ -128,7 +133,7 @@ func shapes() []shape {
 			workers: 4, slots: 64, once: true, history: 1_000_000, fill: 20_000, count: 60_000},
 		{name: manyWorkers, title: "2,000 workers, up to 1,000 jobs a second", clients: 4, callers: 16, messages: 1, call: connection.send, jobs: true, oursOnly: true,
 			workers: 2000, slots: 1, maxRate: 1000, fill: 2000, count: 10_000},
-	}
+	}, featureShapes()...)
 }
 
 // jobsOf512 is also used with ready messages.
