@@ -274,7 +274,7 @@ def test_overflow_leaves_room_for_results(start):
     team.start_worker(*ONE_SLOT)
     eventually(lambda: team.queue.details()["message_count"] > 2)
     time.sleep(8)  # the wait has stalled again
-    assert team.queue.details()["message_count"] <= 2 * QUOTA // 40_000
+    assert team.queue.details()["message_count"] - 1 <= 2 * QUOTA // 40_000  # without the running task that sends them
     assert 'quota "' not in team._log.read_text()
 
 
