@@ -5,7 +5,7 @@
 #   scripts/compare/libraries/celery.sh tests -k test_chord   some of them, with options of pytest
 #   scripts/compare/libraries/celery.sh chord                 the time of a chord of 10 tasks
 #   scripts/compare/libraries/celery.sh chord --tasks 100000 --rounds 1
-#   scripts/compare/libraries/celery.sh worker                the rate of a worker that stores results, and the cost of a task
+#   scripts/compare/libraries/celery.sh worker                the rates and costs of a worker, also under Django, and of a group and a chord
 #   scripts/compare/libraries/celery.sh idle                  what 100 idle workers cost the nodes of FastQueue
 #   scripts/compare/libraries/celery.sh move                  the CPU time and memory of a move from Redis
 #
@@ -31,6 +31,7 @@ else
 fi
 pip install --no-compile --requirement "$here/requirements.txt" --editable "$tree/sdk/python"
 
+[[ $1 != worker ]] || pip install --no-compile django==5.2.20
 if [[ $1 == tests ]]; then
   pip install --no-compile pytest==9.1.1 pytest-rerunfailures==16.7 pytest-timeout==2.4.0 pytest-order==1.5.0 pytest-subtests==0.15.0 pydantic
   pip download --no-deps --no-binary celery --dest "$folder" "$(grep '^celery==' "$here/requirements.txt")"

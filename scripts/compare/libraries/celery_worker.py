@@ -1,4 +1,4 @@
-"""Measures a worker with Celery's defaults that stores results, on Redis and on three nodes. celery.sh prepares the folder."""
+"""Measures a worker that stores results, a group and a chord, on Redis and on three nodes. celery.sh prepares the folder."""
 
 import argparse
 import re
@@ -13,7 +13,7 @@ from statistics import median
 
 import report
 from measure import Result, watch
-from processes import TIMEOUT_SECONDS, Failure, started, wait_for_success, wait_until
+from processes import TIMEOUT_SECONDS, Failure, cpu_seconds, started, wait_for_success
 from servers import Server, fastqueue_server, redis_server
 
 PROGRAM = ["python", str(Path(__file__).with_name("with_celery_defaults.py"))]
@@ -21,6 +21,7 @@ SERVERS = {
     "Celery, Redis with `always`": partial(redis_server, "always"),
     "Celery on FastQueue, 3 nodes": partial(fastqueue_server, 3),
 }
+LOADS = ["defaults", "acks_late", "Django", "group", "chord", "Django+acks_late", "on_success"]
 METRICS = {
     "POST requests": r'http_requests_total\{.*"POST".*\}',
     "stream operations": "stream_operations_total",
@@ -43,43 +44,66 @@ def read_counters(server: Server) -> dict[str, float]:
     return totals
 
 
-def measure(server: Server, data: Path, tasks: int, settings: dict[str, str]) -> tuple[Result, dict[str, float]]:
-    """Returns the rate, and the counters for each task. Only the counters include the start of the worker."""
-    variables, ran = {**server.variables, **settings, "JOBS": str(tasks)}, data / "ran"
-    ran.write_bytes(bytes(tasks))
-    with started([*PROGRAM, "fill"], data, variables) as producer:
-        wait_for_success(producer)
+def run(argument: str, data: Path, variables: dict[str, str]) -> None:
+    with started([*PROGRAM, argument], data, variables) as process:
+        wait_for_success(process)
+
+
+def empty_backlog(server: Server, data: Path, tasks: int, variables: dict[str, str]) -> tuple[Result, dict[str, float]]:
+    """Returns the rate, and the counters before the start of the worker."""
+    run("backlog", data, variables)
     before = read_counters(server)
     with started([*PROGRAM, "work"], data, variables) as worker:
         result = watch(lambda: tasks - server.jobs_left(), tasks, worker, server)
-        wait_until("all results are stored", lambda: 0 not in ran.read_bytes(), [worker])
-        after = read_counters(server)
-    return result, {name: (after[name] - before[name]) / tasks for name in after}
+        run("check", data, variables)
+    return result, before
+
+
+def send_and_wait(server: Server, data: Path, tasks: int, variables: dict[str, str]) -> tuple[Result, dict[str, float]]:
+    """Measures from the send of a group or chord until its producer has the results. The client is producer and worker."""
+    with started([*PROGRAM, "work"], data, variables) as worker:
+        run(variables["LOAD"], data, variables | {"JOBS": "8"})
+        before, worker_cpu, server_cpu = read_counters(server), cpu_seconds([worker]), cpu_seconds(server.processes)
+        run(variables["LOAD"], data, variables)
+        worker_cpu, server_cpu = cpu_seconds([worker]) - worker_cpu, cpu_seconds(server.processes) - server_cpu
+    seconds, producer_cpu = map(float, (data / "seconds").read_text().split())
+    return Result(tasks / seconds, (worker_cpu + producer_cpu) / tasks, server_cpu / tasks), before
+
+
+def measure(load: str, title: str, options: argparse.Namespace) -> Result:
+    is_canvas = load in ("group", "chord")
+    tasks = options.tasks // 2 if is_canvas else options.tasks
+    with tempfile.TemporaryDirectory(dir=options.folder) as name, SERVERS[title](data := Path(name)) as server:
+        (data / "ran").write_bytes(bytes(tasks))
+        variables = {**server.variables, "LOAD": load, "JOBS": str(tasks), "PROCESSES": str(options.processes)}
+        try:
+            result, before = (send_and_wait if is_canvas else empty_backlog)(server, data, tasks, variables)
+        except Failure as error:
+            raise Failure(f"{(data / 'log').read_text()[-3000:]}\n{load}, {title}: {error}") from error
+        costs = "".join(f", {(value - before[name]) / tasks:.2f} {name}/task" for name, value in read_counters(server).items())
+    print(f"{load}, {title}: {result.jobs_per_second:,.0f} tasks per second{costs}", flush=True)
+    return result
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(prog="celery.sh worker", description=__doc__)
     parser.add_argument("folder", type=Path, help=argparse.SUPPRESS)
-    parser.add_argument("--tasks", type=int, default=800, help="tasks of a measurement (default: 800)")
-    parser.add_argument("--rounds", type=int, default=5, help="measurements of each row (default: 5)")
+    parser.add_argument("--tasks", type=int, default=2000, help="tasks of a backlog; a group or chord has half as many (default: 2000)")
+    parser.add_argument("--rounds", type=int, default=3, help="measurements of each row (default: 3)")
     parser.add_argument("--processes", type=int, default=0, help="size of the worker's pool (default: one for each CPU)")
-    parser.add_argument("--acks-late", action="store_true", help="set task_acks_late")
+    parser.add_argument("--loads", nargs="+", choices=LOADS, default=LOADS[:5], help="default: the first five")
     options = parser.parse_args()
     if options.tasks < 100 or options.rounds < 1 or options.processes < 0:
         parser.error("--tasks must be at least 100, --rounds at least 1, and --processes at least 0")
-    settings = {"PROCESSES": str(options.processes)} | ({"ACKS_LATE": "true"} if options.acks_late else {})
     print(report.machine(options.folder))
-    results: dict[str, list[Result]] = {title: [] for title in SERVERS}
-    for number in range(1, options.rounds + 1):
-        for title in SERVERS if number % 2 else reversed(SERVERS):
-            with tempfile.TemporaryDirectory(dir=options.folder) as data, SERVERS[title](Path(data)) as server:
-                result, counters = measure(server, Path(data), options.tasks, settings)
-            results[title].append(result)
-            costs = "".join(f", {value:.2f} {name}/task" for name, value in counters.items())
-            print(f"round {number}, {title}: {result.jobs_per_second:,.0f} tasks per second{costs}", flush=True)
-    print("\n" + report.table("Celery, one worker that stores results", results))
-    redis, fastqueue = (median(result.jobs_per_second for result in row) for row in results.values())
-    print(f"\nRatio of the medians: {fastqueue / redis:.2f}")
+    results: dict[str, dict[str, list[Result]]] = {load: {title: [] for title in SERVERS} for load in options.loads}
+    for number in range(options.rounds):
+        for load, rows in results.items():
+            for title in reversed(rows) if number % 2 else rows:
+                rows[title].append(measure(load, title, options))
+    for load, rows in results.items():
+        redis, fastqueue = (median(result.jobs_per_second for result in row) for row in rows.values())
+        print(f"\n{report.table(f'Celery: {load}', rows)}\n\nRatio of the medians: {fastqueue / redis:.2f}")
 
 
 if __name__ == "__main__":
