@@ -128,6 +128,25 @@ def make(prefix, **settings):
 
     app.task(shared=False, name="mark_late", acks_late=True)(mark.run)
 
+    @app.task(shared=False, name="note")
+    def note(path, number):
+        with open(path, "a") as runs:
+            runs.write(f"{number} ")
+        return number
+
+    def note_state(task, _value, id, args, _kwargs):
+        note(args[0], app.AsyncResult(id).state)
+
+    app.task(shared=False, name="hooked", on_success=note_state)(note.run)
+
+    @app.task(shared=False, name="states")
+    def states(_, ids):
+        return [app.AsyncResult(id).state for id in ids]
+
+    @app.task(shared=False, name="parent", bind=True)
+    def parent(self, _):
+        return self.request.parent_id
+
     return app
 
 

@@ -58,7 +58,7 @@ def unread_bytes(pipe):
 
 
 @pytest.mark.skipif(not os.path.exists("/proc/self/fd"), reason="it looks into the pipe of another process")
-def test_task_in_the_pipe_of_a_process_is_not_sent_again_by_a_stop(node, tmp_path):
+def test_task_in_the_pipe_of_a_process_ends_during_a_stop(node, tmp_path):
     queue = node.client().queue("piped.celery")
     with make("piped") as app, worker(node, "piped", "--concurrency", "1") as process:
         child, descriptor = app.tasks["pool_process"].delay().get(PATIENCE)
@@ -72,10 +72,8 @@ def test_task_in_the_pipe_of_a_process_is_not_sent_again_by_a_stop(node, tmp_pat
             process.send_signal(signal.SIGTERM)
             eventually(lambda: unread_bytes(pipe) > task_bytes)  # Celery has told the process to end
         os.kill(child, signal.SIGCONT)
-        eventually(lambda: written(tmp_path / "runs"))
-        os.kill(child, signal.SIGKILL)  # it would wait 30 s for Celery to read its result
-        process.wait(PATIENCE)
-    assert (queue.details()["dead"], queue.details()["message_count"]) == (1, 1)
+        assert process.wait(PATIENCE) == 0
+    assert (written(tmp_path / "runs"), queue.details()["message_count"]) == ("x", 0)
 
 
 @pytest.mark.parametrize(("pool", "stop"), [("prefork", signal.SIGKILL), ("threads", signal.SIGKILL), ("prefork", signal.SIGQUIT)])

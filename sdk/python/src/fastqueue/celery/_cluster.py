@@ -128,6 +128,7 @@ class Cluster:
         self._url_prefix = self._prefix
         self._prefix += str(options.get("global_keyprefix") or "")
         self._api = Api(Settings(addresses, cast(ClientOptions, own)))
+        self.urls = {address.url for address in self._api.settings.addresses}
         if any(urlsplit(url.strip()).scheme == "fastqueues" for url in urls):
             _require_tls(self._api.settings)
 

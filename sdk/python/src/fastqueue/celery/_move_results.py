@@ -127,7 +127,7 @@ def _copy(old: Any, new: Backend, redis_key: bytes) -> bool | Exception:
     known = new._read(key)  # it can be from a new worker, so only a success replaces it
     if known is None or (is_success and known["status"] != states.SUCCESS):
         try:
-            new._write(key, meta, lambda: is_success)
+            new._write(key, meta, replaces=is_success)
         except (EncodeError, InvalidError) as error:
             return error
     if new._is_trimmable(key):

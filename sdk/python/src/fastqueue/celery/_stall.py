@@ -6,6 +6,7 @@ also notes since when it has not been able to run a task.
 
 import math
 import mmap
+import threading
 from collections.abc import Iterator, MutableSequence
 from contextlib import contextmanager
 from typing import Any, cast
@@ -15,6 +16,7 @@ from billiard.process import current_process
 from .. import _clock as time
 from .._worker_name import worker_name
 
+WITHOUT_SLOT = "fastqueue-results"  # begins the name of a thread whose waits block no slot
 _MAX_PROCESSES = 4096
 
 _slots = math.inf  # of this process; a spawned one cannot see the others, so it never stalls
@@ -24,7 +26,8 @@ _blocked_since: MutableSequence[float] = [0.0] * _MAX_PROCESSES  # by the index 
 
 
 def _note(blocked_since: float) -> None:
-    _blocked_since[getattr(current_process(), "index", 0) % _MAX_PROCESSES] = blocked_since
+    if not threading.current_thread().name.startswith(WITHOUT_SLOT):
+        _blocked_since[getattr(current_process(), "index", 0) % _MAX_PROCESSES] = blocked_since
 
 
 def begin_worker(sender: Any, **_: object) -> None:

@@ -3,7 +3,8 @@
 import contextvars
 import math
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from typing import Any
 
 from celery._state import _task_stack, get_current_task
@@ -41,6 +42,19 @@ def _seconds_left(task: Any) -> float:
     return float(min((limit - used for limit in limits if limit > used), default=math.inf))
 
 
+@contextmanager
+def as_task(task: Any, request: Any) -> Iterator[None]:
+    """Celery takes the parent and the root of new tasks from the stacks of a thread."""
+    task.app.set_current()
+    _task_stack.push(task)
+    task.request_stack.push(request)
+    try:
+        yield
+    finally:
+        task.request_stack.pop()
+        _task_stack.pop()
+
+
 def run_after_task(work: Callable[[], None], seconds: float) -> None:
     """Does work that can take that long. Near a time limit, a thread does it and can outlast the task."""
     task = get_current_task()
@@ -51,16 +65,11 @@ def run_after_task(work: Callable[[], None], seconds: float) -> None:
     request = task.request
 
     def run() -> None:
-        task.app.set_current()
-        _task_stack.push(task)  # Celery takes the parent and the root of new tasks from these stacks
-        task.request_stack.push(request)
         try:
-            work()
+            with as_task(task, request):
+                work()
         except Exception:
             log.exception("Cannot end the chord of the task %s", request.id)
-        finally:
-            task.request_stack.pop()
-            _task_stack.pop()
 
     context = contextvars.copy_context()
     thread = threading.Thread(target=context.run, args=(run,), name=_THREAD_NAME)
