@@ -14,7 +14,7 @@ const (
 	longestPublishPause = 2 * time.Second
 )
 
-// publishPace lets a node have heavy publishes under way for only half of the time.
+// publishPace lets a node have heavy publishes under way for at most half of the time.
 //
 // A publish of 64 KB to 100 subscribers is a small log entry, but writes 6.4 MB. If that takes 50 ms
 // and the next one follows immediately, each send to another queue waits 50 ms. So the result waits
@@ -41,7 +41,17 @@ func (n *Node) pauseAfter(c *fsmpb.Command, began, deadline time.Time) time.Dura
 	if f := n.FSM(); f == nil || f.PublishedBytes(c) < heavyPublishBytes {
 		return 0
 	}
-	return min(n.publishPace.add(began), time.Until(deadline)/2)
+	return min(n.publishPace.add(began), time.Until(deadline)/4)
+}
+
+// sitOut waits for a pause, and for up to twice as long again while the store catches up.
+// Other queues gain little while flushes take the CPUs and the disk.
+func (n *Node) sitOut(pause time.Duration) {
+	time.Sleep(pause / 2)
+	for end := time.Now().Add(2 * pause); time.Now().Before(end) && n.FSM().StoreIsBusy(); {
+		time.Sleep(5 * time.Millisecond)
+	}
+	time.Sleep(pause / 2)
 }
 
 // proposePaced is proposeWhole with the pause. Commands without a deadline have no client.
@@ -49,7 +59,7 @@ func (n *Node) proposePaced(ctx context.Context, c *fsmpb.Command) (*fsmpb.Resul
 	began := time.Now()
 	result, err := n.proposeWhole(ctx, c)
 	if deadline, ok := ctx.Deadline(); ok && err == nil {
-		time.Sleep(n.pauseAfter(c, began, deadline))
+		n.sitOut(n.pauseAfter(c, began, deadline))
 	}
 	return result, err
 }
@@ -61,7 +71,10 @@ func (n *Node) paced(p *fsmpb.Part, deadline time.Time, done fsm.PartDone) fsm.P
 		c := &fsmpb.Command{Op: &fsmpb.Command_Merged{Merged: &fsmpb.Merged{Parts: []*fsmpb.Part{p}}}}
 		if err == nil {
 			if pause := n.pauseAfter(c, began, deadline); pause > 0 {
-				time.AfterFunc(pause, func() { done(results, doubt, nil) })
+				go func() {
+					n.sitOut(pause)
+					done(results, doubt, nil)
+				}()
 				return
 			}
 		}

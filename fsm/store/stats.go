@@ -38,3 +38,14 @@ func (s *Store) Stats() Stats {
 	}
 	return st
 }
+
+// IsBusy reports whether a pass to Pebble, a flush or a compaction is under way.
+func (s *Store) IsBusy() bool {
+	g := s.acquire()
+	defer g.release()
+	g.buffer.mu.RLock()
+	isPassing := g.buffer.older != nil
+	g.buffer.mu.RUnlock()
+	m := g.db.Metrics()
+	return isPassing || m.Flush.NumInProgress > 0 || m.Compact.NumInProgress > 0
+}
