@@ -1,5 +1,6 @@
 """A group sends its tasks in batches, and fails like single sends."""
 
+import contextvars
 import json
 from unittest.mock import patch
 
@@ -50,16 +51,19 @@ def test_tasks_before_an_invalid_one_are_sent(node):
     assert waiting(node, "invalid") == [0, 1, 2]
 
 
-def test_generator_can_wait_for_its_tasks_and_send_others(node):
+@pytest.mark.parametrize("fifo", [False, True])
+def test_generator_can_wait_for_its_tasks_and_send_others(node, fifo):
     def tasks():
         yield from (app.tasks["add"].s(number, 0) for number in range(8))
-        eventually(lambda: 4 in waiting(node, "lazy"))
+        eventually(lambda: 4 in waiting(node, prefix))
         app.tasks["add"].delay(100, 0)
-        assert 100 in waiting(node, "lazy")
+        assert 100 in waiting(node, prefix)
 
-    with make("lazy") as app:
+    prefix = f"lazy{fifo}"
+    node.client().queue(f"{prefix}.celery").create(fifo=fifo)
+    with make(prefix) as app:
         group(tasks(), app=app).delay()
-    assert sorted(waiting(node, "lazy")) == [*range(8), 100]
+    assert sorted(waiting(node, prefix)) == [*range(8), 100]
 
 
 def test_signal_comes_after_the_commit(node):
@@ -82,3 +86,27 @@ def test_count_of_a_chord_from_a_generator_begins_before_its_waiting_tasks(node)
         chord((app.tasks["add"].s(number, 0) for number in range(5)), app.tasks["total"].s(), app=app).delay()
     (first,) = action(node, "early.celery", Action="ReceiveMessage")["Messages"]
     assert json.loads(first["Body"])["task"] == "celery.chord_unlock"
+
+
+def test_retry_of_chord_unlock_does_not_starve_its_tasks(node):
+    with make("starved") as app:
+        app.tasks["add"].delay(1, 2)
+        app.tasks["celery.chord_unlock"].apply_async(("group", {}), retries=1)  # as with result_chord_retry_interval = 0
+    (first,) = action(node, "starved.celery", Action="ReceiveMessage")["Messages"]
+    assert json.loads(first["Body"])["task"] == "add"
+
+
+def test_context_from_a_hook_can_send_after_its_group(node):
+    contexts = []
+
+    def copy(**_):
+        contexts.append(contextvars.copy_context())  # as asyncio.create_task does
+
+    signals.before_task_publish.connect(copy)
+    try:
+        with make("copied") as app:
+            group(app.tasks["add"].s(number, 0) for number in range(2)).delay()
+            contexts[0].run(app.tasks["add"].delay, 2, 0)
+    finally:
+        signals.before_task_publish.disconnect(copy)
+    assert waiting(node, "copied") == [0, 1, 2]
