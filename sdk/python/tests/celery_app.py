@@ -3,15 +3,18 @@
 import ctypes
 import json
 import os
+import signal
+import threading
 import time
 
 from billiard import current_process
-from celery import Celery
+from celery import Celery, signals
 from celery.exceptions import Ignore, Reject
 from kombu import Queue
 from kombu.common import Broadcast
 
 import fastqueue.celery
+from fastqueue._net._stream import Stream
 
 fastqueue.celery._access._LOOK_SECONDS = 0.1
 
@@ -24,12 +27,28 @@ def wait_at_gate(name, args, kwargs, options, **_):
             time.sleep(0.02)
 
 
+def write_after_pause(stream, write, write_now=Stream.write):
+    """A delete holds up the thread of its connection."""
+    if write.action == "DeleteMessage":
+        stream._loop.call_soon_threadsafe(time.sleep, 1)
+    stream._loop.call_soon_threadsafe(write_now, stream, write)
+
+
 def make(prefix, **settings):
     app = Celery("shop", broker=f"fastqueue:///{prefix}", backend=f"fastqueue:///{prefix}", set_as_current=False)
     app.conf.task_routes = [wait_at_gate]
     app.conf.update({"accept_content": ["json", "pickle"], "broker_transport_options": {"lease_time": 2}} | settings)
     if app.conf.get("has_broadcast"):
         app.conf.task_queues = [Queue("celery"), Broadcast("all")]
+
+    if app.conf.get("dies_before_replacing"):
+        fastqueue.celery.Backend._may_replace = lambda *_: os.killpg(0, signal.SIGKILL)
+    if app.conf.get("slow_deletes"):
+        Stream.write = write_after_pause
+    if app.conf.get("passes_context"):
+        running = threading.local()
+        signals.task_prerun.connect(lambda task, **_: setattr(running, "name", task.name), weak=False)
+        signals.before_task_publish.connect(lambda headers, **_: headers.update(previous_task=getattr(running, "name", None)), weak=False)
 
     @app.task(shared=False, name="add")
     def add(a, b):
@@ -146,6 +165,17 @@ def make(prefix, **settings):
     @app.task(shared=False, name="parent", bind=True)
     def parent(self, _):
         return self.request.parent_id
+
+    @app.task(shared=False, name="previous_task", bind=True)
+    def previous_task(self, _):
+        return self.request.get("previous_task")
+
+    @app.task(shared=False, name="signals_worker")
+    def signals_worker(number):
+        time.sleep(0.04)  # the main process reads its start
+        os.kill(os.getppid(), number)
+        time.sleep(0.01)
+        return number
 
     return app
 

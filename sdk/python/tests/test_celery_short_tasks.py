@@ -2,9 +2,10 @@
 
 import json
 import os
+import signal
 
 import pytest
-from celery import chord, group
+from celery import chord, group, uuid
 from celery_app import make
 from conftest import PATIENCE, eventually
 from test_celery import action, app, node, worker  # noqa: F401
@@ -21,6 +22,10 @@ def runs(path):
 def warm_up(app):
     """A pool process stores its first result itself."""
     group(app.tasks["add"].s(1, 2) for _ in range(20)).delay().get(PATIENCE)
+
+
+def leased(node, queue):
+    return action(node, queue.name, Action="PeekMessage", Filter={"State": "leased"}, MaxNumberOfMessages=100)["Messages"]
 
 
 def dead_ids(node, queue):
@@ -49,6 +54,22 @@ def test_each_kill_costs_at_most_one_dead_letter_for_each_slot(node, tmp_path):
         assert all(one.id in dead or one.result == number for number, one in enumerate(results))
 
 
+def test_mark_does_not_overtake_the_delete_in_another_queue(node, tmp_path):
+    queues, settings = (
+        [node.client().queue(f"two.{name}") for name in ("celery", "other")],
+        json.dumps({"slow_deletes": True, "broker_transport_options": {"lease_time": 4}}),
+    )
+    with make("two") as app, worker(node, "two", "--concurrency", "1", "--queues", "celery,other", SETTINGS=settings):
+        app.tasks["until_once"].delay(str(tmp_path / "first"))
+        eventually((tmp_path / "first.runs").exists)
+        app.tasks["until_once"].apply_async([str(tmp_path / "second")], queue="other")
+        eventually(lambda: queues[1].details()["leased"])
+        (tmp_path / "first").touch()
+        eventually((tmp_path / "second.runs").exists)
+    eventually(lambda: not any(queue.details()["leased"] for queue in queues))
+    assert [queue.details()["message_count"] for queue in queues] == [0, 1]
+
+
 @pytest.mark.parametrize("acks_late", [False, True])
 def test_warm_shutdowns_lose_no_result(node, tmp_path, acks_late):
     prefix, path = f"stops{acks_late}", tmp_path / "runs"
@@ -75,10 +96,9 @@ def test_refused_delete_keeps_its_result_and_its_lease(node, tmp_path, acks_late
         stored.update(max_length=1)
         result = app.tasks["note"].delay(str(tmp_path / "runs"), 7)
         eventually(lambda: "waits for room" in log.read_text())
-        leased = {"Action": "PeekMessage", "Filter": {"State": "leased"}}
         for _ in range(3):
-            before = action(node, queue.name, **leased)["Messages"][0]["Until"]
-            eventually(lambda before=before: action(node, queue.name, **leased)["Messages"][0]["Until"] != before)
+            before = leased(node, queue)[0]["Until"]
+            eventually(lambda before=before: leased(node, queue)[0]["Until"] != before)
         stored.update(max_length=1000)
         assert result.get(PATIENCE) == 7
         eventually(lambda: queue.details()["message_count"] == 0)
@@ -108,3 +128,64 @@ def test_callback_finds_the_results_of_its_chord_and_has_a_parent(app):
         assert chord(header, app.tasks["states"].s(ids)).delay().get(PATIENCE) == ["SUCCESS"] * size
     header = [app.tasks["add"].s(1, 2).set(countdown=0.5, task_id="last")]
     assert chord(header, app.tasks["parent"].s()).delay().get(PATIENCE) == "last"
+
+
+def test_message_without_a_canvas_part(app):
+    """Celery's description of its protocol has None there, and producers in other languages follow it."""
+    warm_up(app)
+    for _ in range(10):
+        with app.producer_or_acquire() as producer:
+            producer.publish([[1, 2], {}, None], routing_key="celery", headers={"task": "add", "id": (id := uuid())})
+        assert app.AsyncResult(id).get(PATIENCE) == 3
+
+
+def test_callback_of_a_chord_is_published_in_the_context_of_its_last_task(node):
+    with make("context") as app, worker(node, "context", *SLOTS, SETTINGS=json.dumps({"passes_context": True})):
+        warm_up(app)
+        header = [app.tasks["add"].s(1, 2).set(countdown=0.5)]
+        assert chord(header, app.tasks["previous_task"].s()).delay().get(PATIENCE) == "add"
+
+
+def test_soft_shutdown_stores_the_result_while_it_waits(node):
+    with make("soft") as app, worker(node, "soft", *SLOTS, SETTINGS=json.dumps({"worker_soft_shutdown_timeout": 10 * PATIENCE})):
+        warm_up(app)
+        assert app.tasks["signals_worker"].delay(signal.SIGQUIT).get(PATIENCE) == signal.SIGQUIT
+
+
+def test_cold_shutdown_does_not_wait_for_room(node, tmp_path):
+    with make("cold") as app, worker(node, "cold", *SLOTS, "--logfile", log := tmp_path / "log") as process:
+        warm_up(app)
+        node.client().queue("cold.celery.results").update(max_length=1)
+        app.tasks["add"].delay(1, 2)
+        eventually(lambda: "waits for room" in log.read_text())
+        process.send_signal(signal.SIGQUIT)
+        process.wait(PATIENCE)
+    assert node.client().queue("cold.celery").details()["message_count"] == 1
+
+
+def test_refused_result_keeps_its_slot(node, tmp_path):
+    queue, path, log = node.client().queue("slot.celery"), tmp_path / "runs", tmp_path / "log"
+    with make("slot") as app:
+        with worker(node, "slot", *SLOTS, "--logfile", log):
+            warm_up(app)
+            node.client().queue("slot.celery.results").update(max_length=1)
+            results = group(app.tasks["note"].s(str(path), number) for number in range(10)).delay().results
+            eventually(lambda: log.read_text().count("waits for room") >= 2)
+            for _ in range(2):  # further tasks would have begun by then
+                before = max(one["Until"] for one in leased(node, queue))
+                eventually(lambda before=before: min(one["Until"] for one in leased(node, queue)) > before)
+        assert len(runs(path)) == 2
+        node.client().queue("slot.celery.results").update(max_length=1000)
+        with worker(node, "slot", *SLOTS):
+            eventually(lambda: queue.details()["message_count"] == queue.details()["dead"])
+        assert dead_ids(node, queue) == {results[int(number)].id for number in runs(path)[:2]}
+    assert sorted(map(int, runs(path))) == list(range(10))
+
+
+def test_message_outlasts_the_failure_that_its_task_replaces(node):
+    with make("again") as app, worker(node, "again", *SLOTS, SETTINGS=json.dumps({"dies_before_replacing": True})) as process:
+        warm_up(app)
+        app.backend.mark_as_failure(id := uuid(), ValueError())
+        app.tasks["add"].apply_async((1, 2), task_id=id)
+        process.wait(PATIENCE)
+        assert (app.AsyncResult(id).state, node.client().queue("again.celery").details()["message_count"] > 0) == ("FAILURE", True)

@@ -6,7 +6,7 @@ If the cluster refuses the delete, a thread of the main process stores them as t
 
 import math
 from collections.abc import Callable, Iterator, Sequence
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import contextmanager
 from contextvars import ContextVar
 from functools import partial
@@ -17,6 +17,7 @@ from celery import current_app, signals
 from celery._state import get_current_task
 
 from .. import _clock as time
+from .._errors import AuthError, FastQueueError, NotFoundError
 from .._net._calls import log
 from .._operations import Sent
 from .._reason import describe
@@ -98,18 +99,40 @@ def _complete(task: Any, held: list[Held], sent: Sequence[dict[str, Any]]) -> No
         getattr(task.backend, one.method)(*one.arguments, result and Sent(result["MessageId"], "Duplicate" in result, None, None))
 
 
-def allow(request: Any, pool: Any) -> None:
+def _applies(request: Any, pool: Any) -> bool:
     """A monitor can read a result after its event, and so can the next task in a pool with only one process."""
-    events, cluster = request.eventer, getattr(request.task.backend, "_cluster", None)
-    has_events = events and events.enabled and (not events.groups or "task" in events.groups)
-    if cluster and not has_events and pool.num_processes > 1 and time.monotonic() - _refused_at > _REST_SECONDS:
-        lease = request.message.lease  # an earlier run can have stored a failure, which only a write of its own replaces
-        is_usual = not (lease.job.attempt > 1 or "Failures" in lease.job._message or lease.is_last or lease.is_alone)
-        request.request_dict["properties"][_PROPERTY] = is_usual and cluster.urls == request.message.channel._cluster.urls
+    events, backend, lease = request.eventer, request.task.backend, request.message.lease
+    return (
+        type(backend).__module__ == "fastqueue.celery._backend"  # a subclass can act after it has stored a result
+        and backend._cluster.urls == request.message.channel._cluster.urls
+        and not (events and events.enabled and (not events.groups or "task" in events.groups))
+        and pool.num_processes > 1
+        and not request.app.conf.get("worker_soft_shutdown_timeout")  # the main process sleeps through that time
+        and not (lease.job.attempt > 1 or "Failures" in lease.job._message or lease.is_last or lease.is_alone)
+        and time.monotonic() - _refused_at > _REST_SECONDS
+    )
 
 
-def after_delete(request: Any, held: list[Held], sent: Sequence[dict[str, Any]]) -> None:
-    """Ends a task. `sent` is empty unless its message is deleted. It must not block the thread of the stream."""
+def look_for_result(request: Any, pool: Any) -> None:
+    """Runs when a task arrives. A follow-up job cannot replace the failure of an earlier task with the same ID."""
+    message, task = request.message, request.task
+
+    def note(error: FastQueueError | None) -> None:
+        global _refused_at
+        message.lacks_result = isinstance(error, NotFoundError)
+        if isinstance(error, AuthError):
+            _refused_at = time.monotonic()
+
+    if (request.group or not task.ignore_result) and _applies(request, pool) and not _has_hooks(task):
+        message.consumer.slots.peek(*task.backend._place_of(request.id), note)
+
+
+def allow(request: Any, pool: Any) -> None:
+    request.request_dict["properties"][_PROPERTY] = request.message.lacks_result and _applies(request, pool)
+
+
+def after_delete(request: Any, held: list[Held], sent: Sequence[dict[str, Any]]) -> Future[None] | None:
+    """Ends a task in the thread of the stream. If its message is not deleted, `sent` is empty, and it returns the work that is left."""
     global _refused_at
     message = request.message
 
@@ -128,7 +151,9 @@ def after_delete(request: Any, held: list[Held], sent: Sequence[dict[str, Any]])
 
     if not sent:
         _refused_at = time.monotonic()
-    if sent and "Duplicate" not in sent[0] and not request.chord:
-        message.consumer.finish(message.lease, None)
-    else:
+        return _threads.submit(complete)
+    if "Duplicate" in sent[0] or held[-1].method != "_store":
         _threads.submit(complete)
+    else:
+        message.consumer.finish(message.lease, None)
+    return None

@@ -245,7 +245,7 @@ def _wait_for_room(target: Queue[str, str], send: Send[T], task_queue: str) -> T
             try:
                 return _send_or_overflow(send, target, task_queue, wait)
             except FastQueueError as error:
-                if not lacks_room(error):
+                if not lacks_room(error) or _stall.blocks_cold_shutdown():
                     raise
                 if time.monotonic() - logged > _LOG_PAUSE:
                     logged = time.monotonic()

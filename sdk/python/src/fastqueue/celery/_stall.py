@@ -16,7 +16,7 @@ from billiard.process import current_process
 from .. import _clock as time
 from .._worker_name import worker_name
 
-WITHOUT_SLOT = "fastqueue-results"  # begins the name of a thread whose waits block no slot
+WITHOUT_SLOT = "fastqueue-results"  # begins the name of a thread that waits in the main process
 _MAX_PROCESSES = 4096
 
 _slots = math.inf  # of this process; a spawned one cannot see the others, so it never stalls
@@ -25,8 +25,19 @@ _waits: set[object] = set()
 _blocked_since: MutableSequence[float] = [0.0] * _MAX_PROCESSES  # by the index in the pool
 
 
+def _has_slot() -> bool:
+    return not threading.current_thread().name.startswith(WITHOUT_SLOT)
+
+
+def blocks_cold_shutdown() -> bool:
+    """Celery kills its pool processes, but Python waits for threads."""
+    from celery.worker import state  # producers do not need the modules of the worker
+
+    return not _has_slot() and state.should_terminate is not None
+
+
 def _note(blocked_since: float) -> None:
-    if not threading.current_thread().name.startswith(WITHOUT_SLOT):
+    if _has_slot():
         _blocked_since[getattr(current_process(), "index", 0) % _MAX_PROCESSES] = blocked_since
 
 
