@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -64,12 +65,13 @@ func (n *Node) proposePaced(ctx context.Context, c *fsmpb.Command) (*fsmpb.Resul
 	return result, err
 }
 
-// paced returns a function that calls done after the pause for a part.
+// paced returns a function that calls done after the pause for a part. After a renewal, a step or a
+// rejected write, a worker still holds its job and could lose the lease, so such a part has no pause.
 func (n *Node) paced(p *fsmpb.Part, deadline time.Time, done fsm.PartDone) fsm.PartDone {
 	began := time.Now()
 	return func(results []*fsmpb.OperationResult, doubt bool, err *fsm.Error) {
 		c := &fsmpb.Command{Op: &fsmpb.Command_Merged{Merged: &fsmpb.Merged{Parts: []*fsmpb.Part{p}}}}
-		if err == nil {
+		if err == nil && !slices.ContainsFunc(p.Operations, changesLease) && !slices.ContainsFunc(results, isRejected) {
 			if pause := n.pauseAfter(c, began, deadline); pause > 0 {
 				go func() {
 					n.sitOut(pause)
@@ -81,3 +83,7 @@ func (n *Node) paced(p *fsmpb.Part, deadline time.Time, done fsm.PartDone) fsm.P
 		done(results, doubt, err)
 	}
 }
+
+func changesLease(o *fsmpb.Operation) bool { return o.Change != nil }
+
+func isRejected(r *fsmpb.OperationResult) bool { return r.Error != nil }

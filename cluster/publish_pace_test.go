@@ -17,14 +17,7 @@ func TestOnlyHeavyPublishesPause(t *testing.T) {
 	t.Parallel()
 	const sync = 200 * time.Millisecond
 	onSlowDisks(t, sync, func(c *virtualCluster) {
-		create := func(name string, s *fsmpb.QueueSettings) {
-			c.propose(0, &fsmpb.Command{Op: &fsmpb.Command_CreateQueue{CreateQueue: &fsmpb.CreateQueue{Name: name, Settings: s}}})
-		}
-		create("topic", &fsmpb.QueueSettings{Topic: 1, DeduplicationWindowS: 300})
-		for i := range 20 {
-			create(fmt.Sprint("subscriber", i), &fsmpb.QueueSettings{Topics: []string{"topic"}, MaxLength: 100, VisibilityTimeoutS: 30})
-		}
-		heavy := sendCommand("topic", strings.Repeat("x", 64<<10))
+		heavy := heavyPublish(c)
 		event := heavy.GetSendMessage().Messages[0]
 
 		request := func(command *fsmpb.Command, limit time.Duration) func() {
@@ -75,19 +68,71 @@ func TestOnlyHeavyPublishesPause(t *testing.T) {
 	})
 }
 
+// A worker that still holds a job needs its results before the lease expires.
+func TestNoLeaseWaitsForAPause(t *testing.T) {
+	t.Parallel()
+	const sync = 200 * time.Millisecond
+	onSlowDisks(t, sync, func(c *virtualCluster) {
+		event := heavyPublish(c).GetSendMessage().Messages[0]
+		publish := []*fsmpb.QueuedMessage{{Queue: "topic", Message: event}}
+		rejected := append(publish, &fsmpb.QueuedMessage{Queue: "missing", Message: event})
+		lease := func() *fsmpb.Receipt {
+			c.propose(0, sendCommand("q", "x"))
+			receive := receiveCommand("q", 1)
+			receive.GetReceiveMessage().VisibilityTimeoutS = new(uint32(60))
+			got := c.propose(0, receive).GetReceive()
+			return &fsmpb.Receipt{Queue: got.Queue, Number: got.Deliveries[0].Number, Delivery: got.Deliveries[0].Delivery}
+		}
+		end := func(sends []*fsmpb.QueuedMessage) *fsmpb.Operation {
+			return &fsmpb.Operation{Delete: lease(), FollowUps: sends}
+		}
+		renewal := &fsmpb.VisibilityChange{Receipt: lease(), VisibilityTimeoutS: 60, Renewal: true}
+		step := &fsmpb.VisibilityChange{Receipt: lease(), VisibilityTimeoutS: 60, Step: &fsmpb.Step{Name: "s"}, Send: publish}
+		for name, test := range map[string]struct {
+			operations    []*fsmpb.Operation
+			fails, pauses bool
+		}{
+			"a delete":                  {operations: []*fsmpb.Operation{end(publish)}, pauses: true},
+			"a rejected delete":         {operations: []*fsmpb.Operation{end(rejected)}, fails: true},
+			"a renewal beside a delete": {operations: []*fsmpb.Operation{end(publish), {Change: renewal}}},
+			"a step":                    {operations: []*fsmpb.Operation{{Change: step}}},
+		} {
+			time.Sleep(time.Second)
+			began, done := time.Now(), make(chan partResult, 1)
+			part := &fsmpb.Part{Queue: "q", Operations: test.operations}
+			c.nodes[0].Merge(admin, part, false, began.Add(testDeadline), func(results []*fsmpb.OperationResult, doubt bool, err *fsm.Error) {
+				done <- partResult{results, doubt, err}
+			})
+			r := <-done
+			if took := time.Since(began); r.err != nil || (r.results[0].Error != nil) != test.fails || (took >= 2*sync) != test.pauses {
+				c.t.Errorf("%s takes %s, and has the result %v", name, took, r)
+			}
+		}
+	})
+}
+
+// heavyPublish creates a topic with 20 subscribers, and returns a send of 64 KB to it.
+func heavyPublish(c *virtualCluster) *fsmpb.Command {
+	create := func(name string, s *fsmpb.QueueSettings) {
+		c.propose(0, &fsmpb.Command{Op: &fsmpb.Command_CreateQueue{CreateQueue: &fsmpb.CreateQueue{Name: name, Settings: s}}})
+	}
+	create("topic", &fsmpb.QueueSettings{Topic: 1, DeduplicationWindowS: 300})
+	for i := range 20 {
+		create(fmt.Sprint("subscriber", i), &fsmpb.QueueSettings{Topics: []string{"topic"}, MaxLength: 100, VisibilityTimeoutS: 30})
+	}
+	return sendCommand("topic", strings.Repeat("x", 64<<10))
+}
+
 func wantEveryWayCounted(t testing.TB, f *fsm.FSM, event *fsmpb.NewMessage, bytes int) {
 	queued := []*fsmpb.QueuedMessage{{Queue: "topic", Message: event}}
-	change := &fsmpb.VisibilityChange{Send: queued}
 	part := func(o *fsmpb.Operation) *fsmpb.Command {
 		parts := []*fsmpb.Part{{Queue: "topic", Operations: []*fsmpb.Operation{o}}}
 		return &fsmpb.Command{Op: &fsmpb.Command_Merged{Merged: &fsmpb.Merged{Parts: parts}}}
 	}
 	for i, c := range []*fsmpb.Command{
 		{Op: &fsmpb.Command_DeleteMessage{DeleteMessage: &fsmpb.DeleteMessage{Send: queued}}},
-		{Op: &fsmpb.Command_ChangeVisibility{ChangeVisibility: &fsmpb.ChangeVisibility{Changes: []*fsmpb.VisibilityChange{change}}}},
 		part(&fsmpb.Operation{Send: event}),
 		part(&fsmpb.Operation{FollowUps: queued}),
-		part(&fsmpb.Operation{Change: change}),
 	} {
 		if got := f.PublishedBytes(c); got != bytes {
 			t.Errorf("command %d publishes %d bytes, want %d", i, got, bytes)
