@@ -231,10 +231,14 @@ func (e *erasure) eraseJobs(ctx context.Context) (isComplete bool, err error) {
 	}
 }
 
-// erasureBatch has the jobs of one command.
+// erasureBatch names the jobs of one command.
 type erasureBatch struct {
+	depth int // 0: they have no parent; 1: they are children; 2: grandchildren
 	queue string
-	jobs  []*fsmpb.Receipt
+}
+
+func (a erasureBatch) compare(b erasureBatch) int {
+	return cmp.Or(cmp.Compare(a.depth, b.depth), cmp.Compare(a.queue, b.queue))
 }
 
 // jobInQueue tells a job from the notes that it has left in other queues.
@@ -246,30 +250,22 @@ type jobInQueue struct {
 // eraseJobPage deletes the jobs of a search. A job that is gone may have moved to another queue, so
 // the cursor stays before it.
 //
-// Open jobs go oldest first, because the end of a child would let its parent run the code for
-// failures. Finished jobs wake nobody, so they need only one command for each queue.
+// Parents go first, because the end of a child would let its parent run the code for failures.
+// Otherwise the jobs of a queue go together, so that none of them starts when its predecessor is gone.
 func (e *erasure) eraseJobPage(ctx context.Context, found *fsmpb.SearchResult) error {
-	var open []erasureBatch
-	finished := map[string][]*fsmpb.Receipt{}
-	for _, job := range found.Jobs {
-		receipt := &fsmpb.Receipt{Number: job.Number, Ended: job.State == fsmpb.MessageState_MOVED}
-		if last := len(open) - 1; job.State > fsmpb.MessageState_DEAD {
-			finished[job.Queue] = append(finished[job.Queue], receipt)
-		} else if last >= 0 && open[last].queue == job.Queue {
-			open[last].jobs = append(open[last].jobs, receipt)
-		} else {
-			open = append(open, erasureBatch{job.Queue, []*fsmpb.Receipt{receipt}})
+	batches, depths := map[erasureBatch][]*fsmpb.Receipt{}, map[uint64]int{}
+	for _, job := range found.Jobs { // oldest first, so a parent comes before its children
+		if parent := job.Message.GetParent(); parent != nil {
+			depths[job.Number] = depths[parent.Number] + 1
 		}
+		batch := erasureBatch{depths[job.Number], job.Queue}
+		batches[batch] = append(batches[batch], &fsmpb.Receipt{Number: job.Number, Ended: job.State == fsmpb.MessageState_MOVED})
 		e.at.AfterJob = job.Number
 	}
 	e.at.AfterJob = max(e.at.AfterJob, found.Next)
-	batches := open
-	for _, queue := range slices.Sorted(maps.Keys(finished)) {
-		batches = append(batches, erasureBatch{queue, finished[queue]})
-	}
 	refusals := map[jobInQueue]string{}
-	for _, batch := range batches {
-		if err := e.eraseIn(ctx, batch.queue, batch.jobs, refusals); err != nil {
+	for _, batch := range slices.SortedFunc(maps.Keys(batches), erasureBatch.compare) {
+		if err := e.eraseIn(ctx, batch.queue, batches[batch], refusals); err != nil {
 			return err
 		}
 	}

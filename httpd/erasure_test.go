@@ -155,6 +155,24 @@ func TestErasureWakesNoParent(t *testing.T) {
 	a.finds("")
 }
 
+// Between two commands, a worker would get the next job of a FIFO group, although its predecessor never ran.
+func TestErasureDeletesTheJobsOfAQueueTogether(t *testing.T) {
+	t.Parallel()
+	a := newQueueAPI(t, `,"fifo":true`)
+	a.must("POST", "/v1/queues", `{"name":"other"}`)
+	for i := range 3 {
+		for _, queue := range []string{"q", "other"} {
+			a.sendBody(queue, "x", fmt.Sprintf(`,"MessageGroupId":"c17","MessageDeduplicationId":"%d"`, i))
+		}
+	}
+	a.use(meddlingNode{a.server.node.(*stateNode), func() {
+		if left := len(a.searchPage("queue=q", "").Jobs); left != 0 && left != 3 {
+			t.Errorf("%d of the 3 jobs are left between two commands", left)
+		}
+	}})
+	a.erases("", 6, 0)
+}
+
 func TestErasureFollowsAJobThatMoves(t *testing.T) {
 	t.Parallel()
 	for _, keep := range []string{"0", "60"} { // a kept job leaves a note
