@@ -96,7 +96,7 @@ func (m *model) putCustomerSchedule(q *modelQueue, r *fsmpb.Schedule) *fsmpb.Res
 		return coded(CodeLimitReached)
 	case growth > 0 && (t.GetFull() || m.isAt(q, 1)):
 		return coded(CodeQueueFull)
-	case old != nil && old.NextMs != 0 && old.Cron == r.Cron && old.TimeZone == r.TimeZone:
+	case old != nil && old.NextMs != 0 && (old.NextMs <= m.now || old.Cron == r.Cron && old.TimeZone == r.TimeZone):
 		r.NextMs = old.NextMs
 	case r.NextMs <= m.now:
 		return coded(CodeScheduleChanged)

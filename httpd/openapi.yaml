@@ -1372,7 +1372,7 @@ paths:
       summary: Create or replace a customer schedule
       description: |
         A queue can have a schedule for each of your customers, up to its `max_schedules`. You need the right `send`. A replacement
-        with the same `cron` and `time_zone` keeps the next time, even one that is due, so you can safely repeat the request.
+        with the same `cron` and `time_zone` keeps the next time, so you can safely repeat the request. Any replacement keeps a time that is due.
 
         No planned time is sent twice. While the queue or its quota has no room for a producer, a schedule stays due. It then sends
         one message for all the times that it has missed. Any other error skips that time.
