@@ -15,6 +15,9 @@ func init() {
 	apphook.Deploy = func(ctx context.Context, c, request any) (apphook.Deployed, error) {
 		return c.(*Client).deploy(ctx, request)
 	}
+	apphook.SendInBatches = func(ctx context.Context, c any, queue string, messages any) (any, error) {
+		return c.(*Client).sendInBatches(ctx, queue, messages.([]Message))
+	}
 }
 
 // deploy lets the node make the cluster match some declarations.

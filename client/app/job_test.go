@@ -3,6 +3,8 @@ package app_test
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
@@ -76,6 +78,30 @@ func testBatch(s scene) {
 	refs, err := job.SendBatch(s.ctx, make([]doc, 3))
 	says(s, err, "item 2", "queue_full")
 	equal(s, refs[1].ID != "" && refs[2].ID == "", true)
+}
+
+func testLargeBatch(s scene) {
+	job := app.Define[string, app.None](s.app("large"), "job")
+	items := append(slices.Repeat([]string{strings.Repeat("a", 400_000)}, 3), make([]string, 1001)...)
+	ids := map[string]bool{}
+	for _, ref := range must(job.SendBatch(s.ctx, items)) {
+		ids[ref.ID] = true
+	}
+	equal(s, len(ids), 1004)
+	equal(s, s.queue(job.Queue()).MessageCount, 1004)
+}
+
+func testFailureInLargeBatch(s scene) {
+	job := app.Define[string, app.None](s.app("partly"), "job", app.Options[string]{MaxLength: 4})
+	large := strings.Repeat("a", 400_000)
+	refs, err := job.SendBatch(s.ctx, []string{"a", strings.Repeat(large, 3), "b"})
+	says(s, err, "items from 1 on", "message_too_long", "the other items are stored")
+	equal(s, client.OutcomeOf(err), client.Unknown)
+	equal(s, refs[0].ID != "" && refs[1].ID == "" && refs[2].ID == "", true)
+
+	refs, err = job.SendBatch(s.ctx, slices.Repeat([]string{large}, 5))
+	says(s, err, "item 3", "queue_full", "items from 4 on: not sent")
+	equal(s, refs[2].ID != "" && refs[3].ID == "" && refs[4].ID == "", true)
 }
 
 func testWrongPayload(s scene) {

@@ -41,6 +41,7 @@ func TestWithNode(t *testing.T) {
 	node := clienttest.Start(t)
 	for name, test := range map[string]func(scene){
 		"workflow": testWorkflow, "keys": testKeys, "batch": testBatch, "payload": testWrongPayload,
+		"large batch": testLargeBatch, "failure in a large batch": testFailureInLargeBatch,
 		"sync": testSync, "requests": testRequests, "old node": testOldNode,
 		"race": testRace, "health": testHealth, "permissions": testPermissions,
 		"subscribers": testSubscribers, "cron": testCron,

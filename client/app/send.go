@@ -169,7 +169,8 @@ func (q *queue) post(ctx context.Context, c *client.Client, m []client.Message) 
 		sent, err := c.Send(ctx, q.name, m[0])
 		return []client.EntryResult{{MessageID: sent.MessageID, Duplicate: sent.Duplicate}}, err
 	}
-	return c.SendBatch(ctx, q.name, m)
+	results, err := apphook.SendInBatches(ctx, c, q.name, m)
+	return results.([]client.EntryResult), err
 }
 
 // Topic gives a copy of each message to the job types that have it in Options.On.
@@ -180,7 +181,7 @@ func (t *Topic[In]) Send(ctx context.Context, in In, o ...SendOptions) error {
 	return t.SendBatch(ctx, []In{in}, o...)
 }
 
-// SendBatch publishes up to client.MaxBatch messages. Its error names each rejected one.
+// SendBatch publishes any number of messages, as Job.SendBatch does. Its error names the failed ones.
 func (t *Topic[In]) SendBatch(ctx context.Context, items []In, o ...SendOptions) error {
 	_, err := t.send(ctx, items, o)
 	return err

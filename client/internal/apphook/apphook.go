@@ -73,6 +73,8 @@ var (
 	Post func(ctx context.Context, c any, path string, in, out any, expect string) error
 	// Deploy sends a request of a *client.Client to the node's planner.
 	Deploy func(ctx context.Context, c, request any) (Deployed, error)
+	// SendInBatches sends a []client.Message of any size with a *client.Client, and returns a []client.EntryResult.
+	SendInBatches func(ctx context.Context, c any, queue string, messages any) (any, error)
 	// ReadOnly returns a copy of a *client.Client that rejects all writes.
 	ReadOnly func(any) any
 	// SendWith checks and traces a client.Message, and gives its JSON to store. c can be a nil pointer.

@@ -89,7 +89,7 @@ func (s *shop) answer(ctx context.Context, words []string) any {
 		must(0, json.Unmarshal(must(os.ReadFile(words[1])), &s.orders))
 		return len(s.orders)
 	case "send":
-		return s.send(ctx)
+		return len(must(s.first.SendBatch(ctx, s.orders)))
 	case "work":
 		return s.work(number(words[1]))
 	case "follow":
@@ -111,19 +111,6 @@ func (s *shop) answer(ctx context.Context, words []string) any {
 		return erased.Jobs + erased.Schedules
 	}
 	return 0
-}
-
-// send makes batches that fit into a request, which has at most 1,000 jobs and 1 MiB.
-func (s *shop) send(ctx context.Context) (sent int) {
-	items := 0
-	for i, o := range s.orders {
-		items += len(o.Items)
-		if i+1 == len(s.orders) || i+1-sent == 1000 || items+len(s.orders[i+1].Items) > 8000 {
-			sent += len(must(s.first.SendBatch(ctx, s.orders[sent:i+1])))
-			items = 0
-		}
-	}
-	return sent
 }
 
 func (s *shop) work(jobs int) (items int) {
