@@ -51,7 +51,7 @@ class Simulation:
         self.woken, self.written, self.order = deque(), [], []
 
     async def _run(self, jobs, job_ms, takes_turns, begun):
-        self.share = _share.Share(SLOTS, takes_turns, bool)
+        self.share = _share.Share(SLOTS, takes_turns, bool, bool)
         queues = [Queue(self, number, count) for number, count in enumerate(jobs)]
         running = deque()
         while len(self.order) < begun and self.now_ms < 20_000:

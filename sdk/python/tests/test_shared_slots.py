@@ -40,8 +40,9 @@ def test_queues_together_use_the_slots_and_no_more(queues):
     assert (max(most), len(most)) == (4, 240)
 
 
-def test_queues_share_their_threads_unless_one_has_a_single_slot(fastqueue_client):
-    worker, ran = Worker(concurrency=2, until_empty=True), []
+@pytest.mark.parametrize("own_limit", [1, 2])
+def test_queues_share_a_thread_for_each_slot_unless_one_has_a_lower_limit(fastqueue_client, own_limit):
+    worker, ran = Worker(concurrency=4, until_empty=True), []
 
     def handle(job):
         ran.append((job.queue, threading.current_thread(), threading.current_thread().name))
@@ -50,12 +51,30 @@ def test_queues_share_their_threads_unless_one_has_a_single_slot(fastqueue_clien
     for number in range(40):
         queue = fastqueue_client.queue(f"q{number}").create()
         queue.send_many(range(4))
-        worker.add(queue, handle, concurrency=2 if number else 1)
+        worker.add(queue, handle, concurrency=4 if number else own_limit)
     worker.run()
     own = {thread for queue, thread, _ in ran if queue == "q0"}
     shared = {thread for queue, thread, _ in ran if queue != "q0"}
-    assert (len(ran), len(own), own & shared) == (160, 1, set())
-    assert len(shared) < 39 and all(name == f"fastqueue-{queue}" for queue, _, name in ran)
+    assert (len(ran), own & shared) == (160, set())
+    assert len(own) <= own_limit and len(shared) <= 4
+    assert all(name == f"fastqueue-{queue}" for queue, _, name in ran)
+
+
+def test_jobs_that_lend_all_slots_leave_a_thread_for_the_full_queue(queues):
+    orders, mails, mailed = queues[0], queues[1].update(max_length=1), []
+    orders.send_many(range(6))
+    mails.send(-1)
+
+    def order(job):
+        job.step("mail", job.send, mails, job.data)
+
+    worker = Worker(concurrency=2, order="added")
+    worker.add(orders, order).add(mails, lambda job: mailed.append(job.data) or (len(mailed) == 7 and worker.stop()))
+    deadline = threading.Timer(PATIENCE, worker.stop)
+    deadline.start()
+    worker.run()
+    deadline.cancel()
+    assert sorted(mailed) == list(range(-1, 6))
 
 
 @pytest.mark.parametrize(("order", "wanted"), [("turns", "acacac"), ("added", "aaaccc")])
@@ -84,7 +103,7 @@ def test_short_jobs_of_one_queue_do_not_starve_another(queues):
 
 def test_a_queue_fetches_ahead_only_while_the_others_are_empty():
     async def check():
-        share = Share(10, True, Mock())
+        share = Share(10, True, Mock(), Mock())
         busy = Mock(concurrency=10, held=0, load=lambda: (0, 0, 30), own_room=lambda: (10, 20))
         other = Mock(concurrency=10, held=0, load=lambda: (0, 0, 0), own_room=lambda: (10, 0))
         share.add(busy)

@@ -141,7 +141,8 @@ class Worker:
         in_child = partial(pool.run, pool.add(handling)) if pool else None
 
         def runner(slots: Slots, loop: asyncio.AbstractEventLoop | None) -> Runner:
-            threads = self._threads if slots._share and concurrency > 1 else None  # a handler may rely on its only thread
+            # A handler may rely on its only thread, or keep something large in each of its few threads.
+            threads = self._threads if slots._share and 1 < concurrency == self._share_size else None
             if in_child:
                 return ThreadRunner(slots, in_child, threads)
             wait = waiting_in(loop)
@@ -265,7 +266,7 @@ class Worker:
             for stream in streams:
                 stream.wake()
 
-        share = Share(self._share_size, self._takes_turns, wake) if self._share_size else None
+        share = Share(self._share_size, self._takes_turns, wake, self._threads.allow) if self._share_size else None
 
         def join() -> list[Stream]:
             """Gives slots to the assignments that have none, and returns their new streams."""

@@ -58,10 +58,17 @@ def waiting_in(loop: asyncio.AbstractEventLoop | None) -> Wait:
 class Threads:
     """Queues that share slots share their threads, too. Otherwise each of 200 job types would keep ten threads of its own."""
 
-    limit: int = 0  # the concurrency of all their queues
+    limit: int = 0  # one for each slot, because each thread can keep a database connection
     count: int = 0  # without the abandoned ones
     idle: int = 0  # threads that wait, minus the turns that wait
     turns: "SimpleQueue[ThreadRunner | None]" = field(default_factory=SimpleQueue)
+
+    def allow(self, limit: int) -> None:
+        """Raises the limit. A turn that was meant for a thread that has a job then gets a new thread."""
+        self.limit = max(self.limit, limit)
+        if self.idle < 0 and self.count < self.limit and (runner := self.turns.get()):
+            self.idle += 1
+            runner.wake(1)
 
 
 class ThreadRunner:
@@ -74,7 +81,7 @@ class ThreadRunner:
         self._run = run
         self._context = contextvars.copy_context()
         self._threads = threads or Threads()
-        self._threads.limit += slots.concurrency
+        self._threads.limit = max(self._threads.limit, slots.concurrency)
 
     def wake(self, times: int) -> None:
         threads = self._threads
@@ -91,9 +98,7 @@ class ThreadRunner:
 
     def abandon(self) -> None:
         self._threads.count -= 1
-        if self._threads.idle < 0 and (runner := self._threads.turns.get()):  # the turn was meant for a thread that had a job
-            self._threads.idle += 1
-            runner.wake(1)
+        self._threads.allow(self._slots.concurrency)
 
     def close(self) -> None:
         for _ in range(self._threads.count):
