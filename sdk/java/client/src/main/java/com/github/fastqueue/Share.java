@@ -126,7 +126,7 @@ final class Share {
     return line.stream().mapToInt(count).sum();
   }
 
-  private void plan(double now) {
+  void plan(double now) {
     for (Offer offer : offers.values()) {
       if (now - offer.since >= soon) {
         misses += offer.emptyAt == Clock.NEVER ? 1 : 0;
