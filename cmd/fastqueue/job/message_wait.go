@@ -15,6 +15,7 @@ import (
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/job/follow"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/job/progress"
 )
 
 const waitLong = `Wait until a job has ended, and print its result.
@@ -110,9 +111,9 @@ func (w *jobWait) wait(c *cobra.Command, api *client.Client) (client.Peeked, err
 	ctx, cancel := withLimit(c.Context(), w.timeout)
 	defer cancel()
 	var o client.WaitOptions
-	if line := newProgressLine(c.ErrOrStderr()); line != nil && !w.follows {
-		defer line.clear()
-		o.OnProgress = func(job client.Peeked) { line.show(jobProgress(&job)) }
+	if line := progress.NewLine(c.ErrOrStderr()); line != nil && !w.follows {
+		defer line.Clear()
+		o.OnProgress = func(job client.Peeked) { line.Show(jobProgress(&job)) }
 	}
 	var job client.Peeked
 	var err error
@@ -215,4 +216,25 @@ func commandLine(c *cobra.Command, words ...string) string {
 		line += " " + cli.ShellWord(word)
 	}
 	return line
+}
+
+// jobProgress describes a job that has not ended.
+func jobProgress(job *client.Peeked) string {
+	text := "job " + shortID(job.MessageID) + " is "
+	switch {
+	case job.State == client.Ready:
+		return text + "ready and waits for a worker"
+	case job.Waiting != nil:
+		return "job " + shortID(job.MessageID) + " " + waitText(job)
+	case job.State != client.Leased:
+		return text + string(job.State) + " " + details(job)
+	case job.Attempts > 1:
+		text += fmt.Sprintf("running (attempt %d)", job.Attempts)
+	default:
+		text += "running"
+	}
+	if job.Progress != "" {
+		text += ": " + job.Progress
+	}
+	return text
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/job/progress"
 )
 
 func TestEndOfSet(t *testing.T) {
@@ -33,23 +34,23 @@ func TestTerminalEscapesResultsAndProgress(t *testing.T) {
 	must(t, err)
 	defer file.Close()
 	const text = "\x1b[2J\u009b\r\nx"
-	line := newProgressLine(cli.Terminal{File: file})
-	line.show(jobProgress(&client.Peeked{MessageID: "2f", State: client.Leased, Progress: text}))
-	line.show(setProgress(&client.Set{SetCounts: client.SetCounts{Total: 4, Dead: 1}, Open: 3}))
-	line.clear()
+	line := progress.NewLine(cli.Terminal{File: file})
+	line.Show(jobProgress(&client.Peeked{MessageID: "2f", State: client.Leased, Progress: text}))
+	line.Show(progress.OfSet(&client.Set{SetCounts: client.SetCounts{Total: 4, Dead: 1}, Open: 3}))
+	line.Clear()
 	var c cobra.Command
 	c.SetOut(cli.Terminal{File: file})
 	must(t, new(jobWait).print(&c, &cli.Output{}, &client.Peeked{State: client.Done, Result: text}))
 	shown, err := os.ReadFile(file.Name())
 	must(t, err)
 	for _, want := range []string{
-		`job 2f is running: \u001b[2J\u009b\u000d x` + wrapOn, "[#####---------------] 1 of 4 ended, 1 dead, not sealed", eraseLine + `\u001b[2J\u009b\u000d` + "\nx\n",
+		`job 2f is running: \u001b[2J\u009b\u000d x` + "\x1b[?7h", "[#####---------------] 1 of 4 ended, 1 dead, not sealed", "\r\x1b[K" + `\u001b[2J\u009b\u000d` + "\nx\n",
 	} {
 		if !strings.Contains(string(shown), want) {
 			t.Errorf("the terminal got %q, want %q in it", shown, want)
 		}
 	}
-	if newProgressLine(file) != nil {
+	if progress.NewLine(file) != nil {
 		t.Error("a file gets a line of progress")
 	}
 }

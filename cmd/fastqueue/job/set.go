@@ -12,6 +12,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/job/progress"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/queue"
 )
 
@@ -222,9 +223,9 @@ func waitForSet(c *cobra.Command, api *client.Client, name string, timeout time.
 	ctx, cancel := withLimit(c.Context(), timeout)
 	defer cancel()
 	var onProgress func(client.Set)
-	if line := newProgressLine(c.ErrOrStderr()); line != nil {
-		defer line.clear()
-		onProgress = func(s client.Set) { line.show(setProgress(&s)) }
+	if line := progress.NewLine(c.ErrOrStderr()); line != nil {
+		defer line.Clear()
+		onProgress = func(s client.Set) { line.Show(progress.OfSet(&s)) }
 	}
 	s, err := api.WaitForSet(ctx, name, onProgress)
 	if err == nil {
@@ -256,7 +257,7 @@ func endOfSet(s *client.Set) error {
 	if s.Done == s.Total {
 		return nil
 	}
-	err := fmt.Errorf("the set %s has ended, but not all members are done: %s", s.Name, strings.Join(notDone(s), ", "))
+	err := fmt.Errorf("the set %s has ended, but not all members are done: %s", s.Name, strings.Join(progress.NotDone(s), ", "))
 	if s.Dead > 0 {
 		return cli.WithExitCode(err, cli.ExitDead)
 	}

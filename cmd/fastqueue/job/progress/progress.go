@@ -1,4 +1,5 @@
-package job
+// Package progress shows in one line of a terminal how far a wait has come.
+package progress
 
 import (
 	"fmt"
@@ -20,62 +21,42 @@ const (
 	wrapOn  = "\x1b[?7h"
 )
 
-// progressLine is a line of a terminal that each new text replaces.
-type progressLine struct {
+// Line is a line of a terminal that each new text replaces.
+type Line struct {
 	to    io.Writer
 	began time.Time
 	shown bool
 }
 
-// newProgressLine returns nil unless w is a terminal that can erase a line.
-func newProgressLine(w io.Writer) *progressLine {
+// NewLine returns nil unless w is a terminal that can erase a line.
+func NewLine(w io.Writer) *Line {
 	t, ok := w.(cli.Terminal)
 	if !ok || os.Getenv("TERM") == "dumb" {
 		return nil
 	}
-	return &progressLine{to: t.File, began: time.Now()}
+	return &Line{to: t.File, began: time.Now()}
 }
 
-// show prints the time of the wait and a text, which can come from a worker.
-func (l *progressLine) show(text string) {
+// Show prints the time of the wait and a text, which can come from a worker.
+func (l *Line) Show(text string) {
 	l.shown = true
 	text = strings.NewReplacer("\n", " ", "\t", " ").Replace(text)
 	fmt.Fprintf(l.to, "%s%s%s  %s%s", eraseLine, wrapOff, time.Since(l.began).Round(time.Second), cli.EscapeControls([]byte(text)), wrapOn)
 }
 
-func (l *progressLine) clear() {
+// Clear erases the line.
+func (l *Line) Clear() {
 	if l.shown {
 		fmt.Fprint(l.to, eraseLine)
 	}
 }
 
-// jobProgress describes a job that has not ended.
-func jobProgress(job *client.Peeked) string {
-	text := "job " + shortID(job.MessageID) + " is "
-	switch {
-	case job.State == client.Ready:
-		return text + "ready and waits for a worker"
-	case job.Waiting != nil:
-		return "job " + shortID(job.MessageID) + " " + waitText(job)
-	case job.State != client.Leased:
-		return text + string(job.State) + " " + details(job)
-	case job.Attempts > 1:
-		text += fmt.Sprintf("running (attempt %d)", job.Attempts)
-	default:
-		text += "running"
-	}
-	if job.Progress != "" {
-		text += ": " + job.Progress
-	}
-	return text
-}
-
-// setProgress describes a set with a bar and its counts.
-func setProgress(s *client.Set) string {
+// OfSet describes a set with a bar and its counts.
+func OfSet(s *client.Set) string {
 	ended := s.Total - s.Open
 	full := int(ended * barWidth / max(s.Total, 1))
 	text := fmt.Sprintf("[%s%s] %d of %d ended", strings.Repeat("#", full), strings.Repeat("-", barWidth-full), ended, s.Total)
-	for _, part := range notDone(s) {
+	for _, part := range NotDone(s) {
 		text += ", " + part
 	}
 	switch {
@@ -87,8 +68,8 @@ func setProgress(s *client.Set) string {
 	return text
 }
 
-// notDone counts the members of a set that have ended without success, such as "2 dead".
-func notDone(s *client.Set) (parts []string) {
+// NotDone counts the members of a set that have ended without success, such as "2 dead".
+func NotDone(s *client.Set) (parts []string) {
 	add := func(n int64, state client.State) {
 		if n > 0 {
 			parts = append(parts, fmt.Sprintf("%d %s", n, state))
