@@ -1,6 +1,6 @@
 package client
 
-import "github.com/go-json-experiment/json"
+import "encoding/json/v2"
 
 // Attribute is a message attribute: a plain string, or a value with a type that the producer
 // chooses.

@@ -2,10 +2,9 @@ package client
 
 import (
 	"encoding/base64"
+	"encoding/json/v2"
 	"fmt"
 	"strings"
-
-	"github.com/go-json-experiment/json"
 )
 
 // callerOf returns a text that two credentials share only if the cluster takes them for the same caller. Idempotency keys and the

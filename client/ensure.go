@@ -2,11 +2,10 @@ package client
 
 import (
 	"context"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // EnsureQueue creates a queue unless it exists, so a program can call it at each start. For an existing queue, any

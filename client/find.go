@@ -2,13 +2,12 @@ package client
 
 import (
 	"context"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"iter"
 	"net/url"
 	"strconv"
-
-	"github.com/go-json-experiment/json"
 )
 
 // Find returns the jobs with a key or an ID in all queues that the caller may see, each with Peeked.Queue. It also

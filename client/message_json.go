@@ -1,11 +1,10 @@
 package client
 
 import (
+	"encoding/json/v2"
 	"fmt"
 	"strconv"
 	"time"
-
-	"github.com/go-json-experiment/json"
 )
 
 func newSendEntry(m Message) (entry, error) {

@@ -1,9 +1,8 @@
 package client
 
 import (
+	"encoding/json/v2"
 	"testing"
-
-	"github.com/go-json-experiment/json"
 )
 
 // TestEmptyTextsAreSent checks texts for which empty is a value, unlike a missing one.

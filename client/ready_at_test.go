@@ -1,10 +1,9 @@
 package client
 
 import (
+	"encoding/json/v2"
 	"testing"
 	"time"
-
-	"github.com/go-json-experiment/json"
 )
 
 var christmas = time.Date(2026, 12, 25, 10, 0, 0, 0, time.FixedZone("", 3600))

@@ -2,10 +2,9 @@ package client
 
 import (
 	"context"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
-
-	"github.com/go-json-experiment/json"
 )
 
 // MaxRedo is the largest number of names in Redo and RedoAll.

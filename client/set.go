@@ -2,13 +2,12 @@ package client
 
 import (
 	"context"
+	"encoding/json/v2"
 	"iter"
 	"net/http"
 	"net/url"
 	"strconv"
 	"time"
-
-	"github.com/go-json-experiment/json"
 )
 
 // SetSettings say what a set sends when it is sealed and all its members have ended.

@@ -1,7 +1,7 @@
 package client
 
 import (
-	"github.com/go-json-experiment/json"
+	"encoding/json/v2"
 
 	"github.com/fastqueue/fastqueue/client/internal/stream"
 	"github.com/fastqueue/fastqueue/internal/quickjson"

@@ -1,11 +1,10 @@
 package client
 
 import (
+	"encoding/json/v2"
 	"reflect"
 	"strings"
 	"testing"
-
-	"github.com/go-json-experiment/json"
 )
 
 func TestBothDecodersOfJobsAgree(t *testing.T) {

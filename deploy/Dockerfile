@@ -8,7 +8,7 @@
 # the queues of all users who have done so.
 #
 # There is no HEALTHCHECK, because the image contains no program for it. Check /readyz from outside instead.
-FROM golang:1.26 AS build
+FROM golang:1.27 AS build
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download

@@ -2,9 +2,9 @@ package httpd
 
 import (
 	"context"
+	"encoding/json/v2"
 	"sync"
 
-	"github.com/go-json-experiment/json"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/fastqueue/fastqueue/fsm"

@@ -7,13 +7,13 @@ import (
 	"crypto/sha256"
 	_ "embed" // for openapi.yaml
 	"encoding/base64"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"io"
 	"sync"
 
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 	"github.com/swaggest/swgui/v5/static"
 	"go.yaml.in/yaml/v4"
 

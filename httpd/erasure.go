@@ -3,11 +3,10 @@ package httpd
 import (
 	"cmp"
 	"context"
+	"encoding/json/v2"
 	"maps"
 	"math"
 	"slices"
-
-	"github.com/go-json-experiment/json"
 
 	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/fsm"

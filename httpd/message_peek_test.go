@@ -1,12 +1,12 @@
 package httpd
 
 import (
+	"encoding/json/v2"
 	"fmt"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/go-json-experiment/json"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fastqueue/fastqueue/cluster"

@@ -1,11 +1,10 @@
 package httpd
 
 import (
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"reflect"
 	"strconv"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // object is a JSON object whose members come from a table, so that no struct has to repeat them.

@@ -2,11 +2,11 @@ package httpd
 
 import (
 	"context"
+	"encoding/json/jsontext"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/go-json-experiment/json/jsontext"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fastqueue/fastqueue/fsm"

@@ -23,12 +23,12 @@ from pathlib import Path
 SUMMARY = "Server and command line of FastQueue, a replicated job queue"
 FILE_TIME = (1980, 1, 1, 0, 0, 0)  # the earliest time that ZIP can store
 
-# The Linux binaries are static, so they run with glibc and with musl. Go 1.26 needs macOS 12.
+# The Linux binaries are static, so they run with glibc and with musl. Go 1.27 needs macOS 13.
 WHEEL_PLATFORMS = {
     "linux/amd64": "manylinux2014_x86_64.musllinux_1_1_x86_64",
     "linux/arm64": "manylinux2014_aarch64.musllinux_1_1_aarch64",
-    "darwin/amd64": "macosx_12_0_x86_64",
-    "darwin/arm64": "macosx_12_0_arm64",
+    "darwin/amd64": "macosx_13_0_x86_64",
+    "darwin/arm64": "macosx_13_0_arm64",
 }
 NPM_CPUS = {"amd64": "x64", "arm64": "arm64"}
 

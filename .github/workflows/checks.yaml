@@ -17,7 +17,7 @@ jobs:
       - uses: actions/checkout@v5
         with: {fetch-depth: 0} # the checks build the released commits
       - uses: actions/setup-go@v6
-        with: {go-version: 1.26.x, check-latest: true}
+        with: {go-version: 1.27.x, check-latest: true}
       - uses: actions/setup-node@v6
         with: {node-version: 20} # the oldest one that the library supports
       - uses: actions/setup-python@v6
@@ -31,7 +31,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
-        with: {go-version: 1.26.x, check-latest: true}
+        with: {go-version: 1.27.x, check-latest: true}
       - run: scripts/go.sh test ./...
   # The script lists the steps of the night, so a new step needs no line here. The static steps share a job.
   plan:
@@ -42,7 +42,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
-        with: {go-version: 1.26.x, check-latest: true}
+        with: {go-version: 1.27.x, check-latest: true}
       - id: list
         run: |
           all=$(scripts/check.sh --list nightly)
@@ -61,7 +61,7 @@ jobs:
       - uses: actions/checkout@v5
         with: {fetch-depth: 0}
       - uses: actions/setup-go@v6
-        with: {go-version: 1.26.x, check-latest: true}
+        with: {go-version: 1.27.x, check-latest: true}
       - uses: actions/setup-node@v6
         with: {node-version: lts/*}
       - if: matrix.step == 'airflow'
@@ -78,5 +78,5 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
-        with: {go-version: 1.26.x, check-latest: true}
+        with: {go-version: 1.27.x, check-latest: true}
       - run: go run golang.org/x/vuln/cmd/govulncheck@latest ./...

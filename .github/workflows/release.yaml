@@ -15,7 +15,7 @@ jobs:
       - uses: actions/checkout@v5
         with: {fetch-depth: 0, persist-credentials: false}
       - uses: actions/setup-go@v6
-        with: {go-version: 1.26.x, check-latest: true, cache: false}
+        with: {go-version: 1.27.x, check-latest: true, cache: false}
       - uses: actions/setup-node@v6
         with: {node-version: 20}
       - uses: actions/setup-python@v6

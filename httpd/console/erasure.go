@@ -1,12 +1,11 @@
 package console
 
 import (
+	"encoding/json/v2"
 	"fmt"
 	"net/http"
 	"strings"
 	"time"
-
-	"github.com/go-json-experiment/json"
 )
 
 const (

@@ -1,10 +1,9 @@
 package console
 
 import (
+	"encoding/json/jsontext"
 	"slices"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )

@@ -3,11 +3,10 @@
 package console
 
 import (
+	"encoding/json/v2"
 	"net/http"
 	"strings"
 	"time"
-
-	"github.com/go-json-experiment/json"
 
 	"github.com/fastqueue/fastqueue/client"
 )

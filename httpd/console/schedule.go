@@ -2,14 +2,13 @@ package console
 
 import (
 	"cmp"
+	"encoding/json/v2"
 	"fmt"
 	"math"
 	"net/http"
 	"regexp"
 	"slices"
 	"time"
-
-	"github.com/go-json-experiment/json"
 
 	"github.com/fastqueue/fastqueue/cluster/cron"
 	"github.com/fastqueue/fastqueue/fsm"

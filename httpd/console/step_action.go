@@ -1,11 +1,10 @@
 package console
 
 import (
+	"encoding/json/jsontext"
 	"html/template"
 	"slices"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"

@@ -1,11 +1,10 @@
 package sqs
 
 import (
+	"encoding/json/v2"
 	"fmt"
 	"strconv"
 	"testing"
-
-	"github.com/go-json-experiment/json"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )

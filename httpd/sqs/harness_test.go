@@ -2,6 +2,7 @@ package sqs
 
 import (
 	"context"
+	"encoding/json/v2"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -9,7 +10,6 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
-	"github.com/go-json-experiment/json"
 	"github.com/hashicorp/raft"
 	"google.golang.org/protobuf/proto"
 

@@ -2,6 +2,7 @@ package sqs
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"encoding/xml"
 	"errors"
 	"io"
@@ -9,8 +10,6 @@ import (
 	"net/http/httptest"
 	"slices"
 	"testing"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // FuzzRequests sends hostile requests of both protocols to a queue. Each one must get a response that clients can read.

@@ -1,11 +1,10 @@
 package sqs
 
 import (
+	"encoding/json/v2"
 	"net/url"
 	"strings"
 	"testing"
-
-	"github.com/go-json-experiment/json"
 )
 
 func TestCharactersOfAttributes(t *testing.T) {

@@ -2,14 +2,13 @@ package sqs
 
 import (
 	"cmp"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
 	"maps"
 	"net/http"
 	"reflect"
 	"strings"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // The query protocol can respond with JSON, which differs from that of the JSON protocol. It has the envelope of the XML, maps are

@@ -1,10 +1,10 @@
 package input
 
 import (
+	"encoding/json/jsontext"
 	"io"
 	"strings"
 
-	"github.com/go-json-experiment/json/jsontext"
 	"go.yaml.in/yaml/v4"
 )
 

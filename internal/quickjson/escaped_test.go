@@ -1,10 +1,9 @@
 package quickjson
 
 import (
+	"encoding/json/jsontext"
 	"strings"
 	"testing"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 func TestEscapedIsTheLengthOfTheQuotedText(t *testing.T) {

@@ -6,10 +6,9 @@
 package quickjson
 
 import (
+	"encoding/json/jsontext"
 	"math/bits"
 	"unicode/utf8"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // plain returns the number of bytes before the first quote, backslash or control character, and whether some of them may not be ASCII.

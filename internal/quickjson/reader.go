@@ -1,10 +1,9 @@
 package quickjson
 
 import (
+	"encoding/json/jsontext"
 	"iter"
 	"unicode/utf8"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // Reader reads JSON without white space. After it has given up, all methods return zero values.

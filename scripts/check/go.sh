@@ -66,7 +66,7 @@ step_race_slow() {
 # The torture test must find these three bugs. "go run ./systemtest/torture seeded-bugs" tries all of them.
 step_seeded_bugs() { go run ./systemtest/torture seeded-bugs --any ack-before-commit retry-without-number superseded-receipt; }
 
-# Go 1.26 can report the end of -fuzztime itself as the failure "context deadline exceeded", without an input: internal/fuzz
+# Go can report the end of -fuzztime itself as the failure "context deadline exceeded", without an input: internal/fuzz
 # compares it with the error of a context that has not ended yet. Only such a run is repeated, and the second one counts.
 fuzz() {
   local output attempt

@@ -1,10 +1,11 @@
 // The comparison has its own module, so that FastQueue does not depend on the clients of other systems.
 module github.com/fastqueue/fastqueue/scripts/compare
 
-go 1.26.0
+go 1.27.0
 
 require (
-	github.com/google/pprof v0.0.0-20261105003125-4bf881d7fb0b
+	github.com/fastqueue/fastqueue v0.0.0
+	github.com/google/pprof v0.0.0-20261213200306-ca7c90aa472b
 	github.com/nats-io/nats.go v1.56.0
 	github.com/rabbitmq/amqp091-go v1.17.0
 	golang.org/x/sync v0.25.0
@@ -12,15 +13,10 @@ require (
 )
 
 require (
-	github.com/coder/websocket v1.8.17 // indirect
-	github.com/go-json-experiment/json v1.27.2 // indirect
-)
-
-require (
 	github.com/antithesishq/antithesis-sdk-go v0.9.0-default-no-op // indirect
-	github.com/fastqueue/fastqueue v0.0.0
+	github.com/coder/websocket v1.8.17 // indirect
 	github.com/google/go-tpm v0.9.8 // indirect
-	github.com/klauspost/compress v1.20.4 // indirect
+	github.com/klauspost/compress v1.20.5 // indirect
 	github.com/minio/highwayhash v1.0.4 // indirect
 	github.com/nats-io/jwt/v2 v2.8.3 // indirect
 	github.com/nats-io/nats-server/v2 v2.15.3 // indirect

@@ -29,6 +29,7 @@ const (
 // intendedBreaks is the only list of exceptions. Each release empties it.
 var intendedBreaks = []intendedBreak{
 	{changelog: "Only a cluster of 0.7 upgrades directly"},
+	{changelog: "The libraries need Go 1.27"},
 	{changelog: "runs no step, wait or call until the cluster has level 7"},
 	{
 		changelog: "Programs without `edition=2` get the rules",

@@ -2,11 +2,11 @@ package stream
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
 
 	"github.com/coder/websocket"
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/fastqueue/fastqueue/internal/quickjson"
 	"github.com/fastqueue/fastqueue/internal/rawframe"

@@ -1,10 +1,9 @@
 package stream
 
 import (
+	"encoding/json/v2"
 	"reflect"
 	"testing"
-
-	"github.com/go-json-experiment/json"
 )
 
 func TestBothDecodersOfResultsAgree(t *testing.T) {

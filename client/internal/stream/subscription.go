@@ -1,12 +1,11 @@
 package stream
 
 import (
+	"encoding/json/jsontext"
 	"fmt"
 	"strconv"
 	"sync/atomic"
 	"time"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // Subscription gets the jobs of a queue on one link.

@@ -2,11 +2,10 @@ package stream
 
 import (
 	"context"
+	"encoding/json/jsontext"
 	"net/http"
 	"os"
 	"time"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // Peek sends a PeekMessage that the node holds for a number of seconds, and returns the messages of its result.

@@ -2,11 +2,11 @@ package stream
 
 import (
 	"context"
+	"encoding/json/jsontext"
 	"runtime"
 	"strconv"
 
 	"github.com/coder/websocket"
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/fastqueue/fastqueue/internal/rawframe"
 )

@@ -3,13 +3,12 @@ package worker
 import (
 	"cmp"
 	"context"
+	"encoding/json/jsontext"
 	"fmt"
 	"math"
 	"net/http"
 	"slices"
 	"time"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/fastqueue/fastqueue/client/internal/retry"
 	"github.com/fastqueue/fastqueue/client/internal/stream"

@@ -2,11 +2,10 @@ package bench
 
 import (
 	"context"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"net/http"
-
-	"github.com/go-json-experiment/json"
 
 	"github.com/fastqueue/fastqueue/client"
 )

@@ -3,11 +3,11 @@ package relay
 import (
 	"cmp"
 	"context"
+	"encoding/json/v2"
 	"fmt"
 	"slices"
 	"time"
 
-	"github.com/go-json-experiment/json"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/fastqueue/fastqueue/client"

@@ -8,12 +8,11 @@ package sample
 
 import (
 	"encoding/base64"
+	"encoding/json/v2"
 	"fmt"
 	"hash/fnv"
 	"regexp"
 	"slices"
-
-	"github.com/go-json-experiment/json"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )

@@ -1,7 +1,7 @@
 // Tracing has its own module, so that FastQueue and its client do not depend on OpenTelemetry.
 module github.com/fastqueue/fastqueue/sdk/go/otelfastqueue
 
-go 1.26.0
+go 1.27.0
 
 replace github.com/fastqueue/fastqueue => ../../..
 
@@ -15,7 +15,6 @@ require (
 require (
 	github.com/cespare/xxhash/v2 v2.3.0 // indirect
 	github.com/coder/websocket v1.8.17 // indirect
-	github.com/go-json-experiment/json v1.27.2 // indirect
 	github.com/go-logr/logr v1.4.4 // indirect
 	github.com/go-logr/stdr v1.2.2 // indirect
 	github.com/google/uuid v1.6.0 // indirect

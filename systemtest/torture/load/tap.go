@@ -2,13 +2,12 @@ package load
 
 import (
 	"bytes"
+	"encoding/json/v2"
 	"io"
 	"math/rand/v2"
 	"net/http"
 	"sync"
 	"time"
-
-	"github.com/go-json-experiment/json"
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/systemtest/torture/history"

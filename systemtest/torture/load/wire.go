@@ -2,6 +2,7 @@ package load
 
 import (
 	"encoding/binary"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"io"
@@ -9,8 +10,6 @@ import (
 	"net/http"
 	"slices"
 	"sync"
-
-	"github.com/go-json-experiment/json"
 )
 
 // Traffic counts what the streams of the load have carried. It leaves out the clients with the protocol Automatic, which cannot have

@@ -2,6 +2,7 @@ package seeded
 
 import (
 	"context"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -10,8 +11,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-
-	"github.com/go-json-experiment/json"
 )
 
 // Bug is a patch in scripts/seeded_bugs. The comments quote the lines of its description that set the fields.
