@@ -115,7 +115,7 @@ def is_ready(port: int) -> bool:
     try:
         with closing(HTTPConnection("127.0.0.1", port, timeout=TIMEOUT_SECONDS)) as connection:
             call(connection, "/readyz", {})
-    except (OSError, Failure):
+    except OSError, Failure:
         return False
     return True
 

@@ -35,7 +35,7 @@ def order(wait, before=lambda job: None):
         before(job)
         try:
             wait(job)
-        except (Stopped, SignalTimeout):
+        except Stopped, SignalTimeout:
             job.step("refund", str)
             raise
         job.step("ship", str)

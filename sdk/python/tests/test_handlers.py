@@ -162,6 +162,6 @@ print(testing.run(plain, 1, middleware=[timed]).result, testing.run(declared, 1)
 """
 
 
-def test_hints_can_name_what_only_the_type_checker_imports():
-    future = "from __future__ import annotations" if sys.version_info < (3, 14) else ""
+@pytest.mark.parametrize("future", ["", "from __future__ import annotations"])
+def test_hints_can_name_what_only_the_type_checker_imports(future):
     assert subprocess.check_output([sys.executable, "-c", future + LATE_HINTS], text=True).split() == ["200", "1"]

@@ -14,7 +14,7 @@ from ._filter import JobFilter
 from ._message import Message, SendOptions
 from ._net._calls import Api
 from ._newest_last import newest_last
-from ._operations import In, JobCalls, Out, OutputReader, QueueCalls, Timeout
+from ._operations import JobCalls, OutputReader, QueueCalls, Timeout
 from ._outbox_handle import AsyncOutboxHandle
 from ._output import OutputChunk
 from ._pages import NOT_GIVEN
@@ -28,7 +28,7 @@ from ._worker import Handler, Worker, WorkOptions
 _WATCHED = ("send", "send_many", "schedule_for", "unschedule_for")
 
 
-class AsyncJobHandle(JobCalls[Out]):
+class AsyncJobHandle[Out](JobCalls[Out]):
     """A job, as its producer sees it."""
 
     async def status(self) -> JobStatus:
@@ -120,7 +120,7 @@ class AsyncJobSet(SetCalls):
         """
         return await self._api.run_async(self._wait(timeout))
 
-    async def jobs(self, *queues: QueueCalls[Any, Out]) -> AsyncIterator[FoundJob[Out]]:
+    async def jobs[Out](self, *queues: QueueCalls[Any, Out]) -> AsyncIterator[FoundJob[Out]]:
         """Yields the members that have ended, with their results. Only dead ones and those with `keep` still exist.
 
         It reads all kept jobs of the `queues`, with the right receive, and checks their type of result. By default, it reads
@@ -138,7 +138,7 @@ class AsyncJobSet(SetCalls):
         return await self._api.run_async(self._delete(cancel))
 
 
-class AsyncQueue(QueueCalls[In, Out]):
+class AsyncQueue[In, Out](QueueCalls[In, Out]):
     """A queue whose payloads have the type In, and whose results have the type Out."""
 
     if not TYPE_CHECKING:  # a type checker would then accept any attribute
@@ -268,9 +268,9 @@ class AsyncClient:
     @overload
     def queue(self, name: str, *, text: Literal[True]) -> AsyncQueue[str, str]: ...
     @overload
-    def queue(self, name: str, *, payload: type[In], result: type[Out]) -> AsyncQueue[In, Out]: ...
+    def queue[In, Out](self, name: str, *, payload: type[In], result: type[Out]) -> AsyncQueue[In, Out]: ...
     @overload
-    def queue(self, name: str, *, payload: type[In]) -> AsyncQueue[In, Any]: ...
+    def queue[In](self, name: str, *, payload: type[In]) -> AsyncQueue[In, Any]: ...
     @overload
     def queue(self, name: str, *, payload: object = None, result: object = None, text: bool = False) -> AsyncQueue[Any, Any]: ...
     def queue(self, name: str, *, payload: object = None, result: object = None, text: bool = False) -> AsyncQueue[Any, Any]:

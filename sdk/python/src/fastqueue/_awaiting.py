@@ -10,11 +10,9 @@ from collections.abc import Awaitable, Callable
 from contextvars import ContextVar
 from functools import partial
 from types import CoroutineType
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from ._endings import fatal
-
-Method = TypeVar("Method")
 
 UNFINISHED = (CoroutineType, asyncio.Future)
 
@@ -104,6 +102,6 @@ class _WatchedMethod:
         return method if queue is None or dropped_sends.get() is None else WatchedSend(method)
 
 
-def watched(send: Method) -> Method:
+def watched[Method](send: Method) -> Method:
     """Makes an async method a WatchedSend while a plain handler runs."""
     return cast(Method, _WatchedMethod(send))

@@ -10,7 +10,7 @@ from ._databases._sessions import watch_sessions
 from ._filter import JobFilter
 from ._message import Message, SendOptions
 from ._net._calls import Api
-from ._operations import In, JobCalls, Out, OutputReader, QueueCalls, Timeout
+from ._operations import JobCalls, OutputReader, QueueCalls, Timeout
 from ._outbox_handle import OutboxHandle
 from ._output import OutputChunk
 from ._pages import NOT_GIVEN
@@ -22,7 +22,7 @@ from ._status import CustomerSchedule, Erasure, FoundJob, JobCounts, JobStatus, 
 from ._worker import Handler, Worker, WorkOptions
 
 
-class JobHandle(JobCalls[Out]):
+class JobHandle[Out](JobCalls[Out]):
     """A job, as its producer sees it."""
 
     def status(self) -> JobStatus:
@@ -113,7 +113,7 @@ class JobSet(SetCalls):
         """
         return self._api.run(self._wait(timeout))
 
-    def jobs(self, *queues: QueueCalls[Any, Out]) -> Iterator[FoundJob[Out]]:
+    def jobs[Out](self, *queues: QueueCalls[Any, Out]) -> Iterator[FoundJob[Out]]:
         """Yields the members that have ended, with their results. Only dead ones and those with `keep` still exist.
 
         It reads all kept jobs of the `queues`, with the right receive, and checks their type of result. By default, it reads
@@ -130,7 +130,7 @@ class JobSet(SetCalls):
         return self._api.run(self._delete(cancel))
 
 
-class Queue(QueueCalls[In, Out]):
+class Queue[In, Out](QueueCalls[In, Out]):
     """A queue whose payloads have the type In, and whose results have the type Out."""
 
     def create(self, **settings: Unpack[QueueSettings]) -> Self:
@@ -248,9 +248,9 @@ class Client:
     @overload
     def queue(self, name: str, *, text: Literal[True]) -> Queue[str, str]: ...
     @overload
-    def queue(self, name: str, *, payload: type[In], result: type[Out]) -> Queue[In, Out]: ...
+    def queue[In, Out](self, name: str, *, payload: type[In], result: type[Out]) -> Queue[In, Out]: ...
     @overload
-    def queue(self, name: str, *, payload: type[In]) -> Queue[In, Any]: ...
+    def queue[In](self, name: str, *, payload: type[In]) -> Queue[In, Any]: ...
     @overload
     def queue(self, name: str, *, payload: object = None, result: object = None, text: bool = False) -> Queue[Any, Any]: ...
     def queue(self, name: str, *, payload: object = None, result: object = None, text: bool = False) -> Queue[Any, Any]:

@@ -7,12 +7,12 @@ from urllib.parse import urlencode
 from ._databases._transactions import check_send
 from ._message import SendOptions, entry, zone_name
 from ._net._calls import IN_DOUBT, Call
-from ._operations import In, QueueCalls
+from ._operations import QueueCalls
 from ._pages import Fields, Pages, condition, conditions
 from ._status import CustomerSchedule
 
 
-def schedule_for(queue: QueueCalls[In, Any], id: str, cron: str, data: In, time_zone: str | tzinfo, options: SendOptions) -> Call[None]:
+def schedule_for[In](queue: QueueCalls[In, Any], id: str, cron: str, data: In, time_zone: str | tzinfo, options: SendOptions) -> Call[None]:
     check_send(queue.name, "schedule_for")
     message = entry(queue._payloads.encode(data), queue._options(data, options, for_customer=True))
     fields: Fields = {**conditions(id=id, cron=cron, time_zone=zone_name(time_zone)), "message": message}

@@ -3,17 +3,14 @@
 import dataclasses
 import inspect
 import re
-import sys
+from annotationlib import Format
 from collections.abc import Callable
 from functools import partial
-from importlib import import_module
 from types import SimpleNamespace
 from typing import Annotated, Any, Literal, get_args, get_origin, get_type_hints
 
-# From Python 3.14, a signature evaluates all annotations, unless it may leave unknown names as they are.
-_LAZY = {"annotation_format": import_module("annotationlib").Format.FORWARDREF} if sys.version_info >= (3, 14) else {}
-
-signature_of: Callable[..., inspect.Signature] = partial(inspect.signature, **_LAZY)
+# By default, a signature evaluates all annotations, and fails for an unknown name.
+signature_of: Callable[..., inspect.Signature] = partial(inspect.signature, annotation_format=Format.FORWARDREF)
 
 
 def job_annotation(signature: inspect.Signature) -> object:

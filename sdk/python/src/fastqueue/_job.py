@@ -9,7 +9,7 @@ from collections.abc import Callable, Coroutine, Iterable
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
-from typing import Any, Generic, Literal, NoReturn, TypeVar, TypeVarTuple, Unpack, overload
+from typing import Any, Literal, NoReturn, Unpack, overload
 
 from . import _clock as time
 from . import _tracing
@@ -35,11 +35,6 @@ from ._steps._step_timeout import StepTimeout
 from ._values._codec import Codec
 from ._values._notes import META_ATTRIBUTE, with_notes
 
-In = TypeVar("In")
-Next = TypeVar("Next")
-Value = TypeVar("Value")
-Arguments = TypeVarTuple("Arguments")
-
 NO_STEPS = "invalid_step: a batch handler has no steps, waits, calls or restarts. Use job.send, or @app.job"
 _MAX_PROGRESS_BYTES = 1024
 _creating = threading.RLock()  # steps can begin in several threads
@@ -54,7 +49,7 @@ class Failure:
     failed: datetime
 
 
-class Job(Generic[In]):
+class Job[In]:
     """The argument of a handler. `data` is the payload."""
 
     __slots__ = (
@@ -257,7 +252,7 @@ class Job(Generic[In]):
         else:
             self._buffer_output(text)
 
-    def send(self, queue: QueueCalls[Next, Any] | str, data: Next, **options: Unpack[SendOptions]) -> None:
+    def send[Next](self, queue: QueueCalls[Next, Any] | str, data: Next, **options: Unpack[SendOptions]) -> None:
         """Adds a follow-up job. The cluster sends it in the step that finishes this job, and only if the handler returns.
 
         A job can add 500, each with its own SendOptions. If their queue is full, the worker waits for room, and does
@@ -287,7 +282,7 @@ class Job(Generic[In]):
             raise error from fatal(f"follow_up_rejected: {error}")
 
     @overload
-    def step(
+    def step[*Arguments, Value](
         self,
         name: str,
         function: Callable[[*Arguments], object],
@@ -299,7 +294,7 @@ class Job(Generic[In]):
         result: type[Value],
     ) -> Value: ...
     @overload
-    def step(
+    def step[*Arguments](
         self,
         name: str,
         function: Callable[[*Arguments], object],
@@ -310,7 +305,9 @@ class Job(Generic[In]):
         commit: bool = False,
         result: object = None,
     ) -> Any: ...
-    def step(self, name: str, function: Callable[[*Arguments], object], *args: *Arguments, **options: Unpack[StepOptions]) -> Any:
+    def step[*Arguments](
+        self, name: str, function: Callable[[*Arguments], object], *args: *Arguments, **options: Unpack[StepOptions]
+    ) -> Any:
         """Returns the value that the job has saved under a name. Without one, it calls function(*args), and saves the value.
 
         After a failure or a wait, the handler runs again from its first line, and only saved steps are skipped. A step
@@ -331,7 +328,7 @@ class Job(Generic[In]):
         return Step(self._steps(), name, function, options, None).run(args)
 
     @overload
-    def step_async(
+    def step_async[*Arguments, Value](
         self,
         name: str,
         function: Callable[[*Arguments], object],
@@ -343,7 +340,7 @@ class Job(Generic[In]):
         result: type[Value],
     ) -> Coroutine[Any, Any, Value]: ...
     @overload
-    def step_async(
+    def step_async[*Arguments](
         self,
         name: str,
         function: Callable[[*Arguments], object],
@@ -354,7 +351,7 @@ class Job(Generic[In]):
         commit: bool = False,
         result: object = None,
     ) -> Coroutine[Any, Any, Any]: ...
-    def step_async(
+    def step_async[*Arguments](
         self, name: str, function: Callable[[*Arguments], object], *args: *Arguments, **options: Unpack[StepOptions]
     ) -> Coroutine[Any, Any, Any]:
         """Like step, with the same StepOptions, but it awaits the function and does not block the event loop.
@@ -377,7 +374,7 @@ class Job(Generic[In]):
         _waits.wait(self._steps(), "sleep", name, delay, stoppable)
 
     @overload
-    def wait_for(
+    def wait_for[Value](
         self, name: str, timeout: float | timedelta | datetime | None, *, result: type[Value], stoppable: bool = True
     ) -> Value: ...
     @overload
@@ -395,7 +392,7 @@ class Job(Generic[In]):
         return _waits.wait_for(self._steps(), [name], timeout, result, stoppable)[1]
 
     @overload
-    def wait_any(
+    def wait_any[Value](
         self, names: Iterable[str], timeout: Timeout | datetime, *, result: type[Value], stoppable: bool = True
     ) -> tuple[str, Value]: ...
     @overload
@@ -413,7 +410,7 @@ class Job(Generic[In]):
         flow = self._steps()
         return _waits.wait_for(flow, _waits.checked_names(flow, names), timeout, result, stoppable)
 
-    def call(
+    def call[Next, Value](
         self,
         name: str,
         queue: QueueCalls[Next, Value] | str,
@@ -441,7 +438,7 @@ class Job(Generic[In]):
         return result
 
     @overload
-    def call_many(
+    def call_many[Next, Value](
         self,
         name: str,
         queue: QueueCalls[Next, Value] | str,
@@ -455,7 +452,7 @@ class Job(Generic[In]):
         **options: Unpack[SendOptions],
     ) -> list[Value]: ...
     @overload
-    def call_many(
+    def call_many[Next, Value](
         self,
         name: str,
         queue: QueueCalls[Next, Value] | str,

@@ -3,7 +3,7 @@
 import math
 from collections.abc import Mapping
 from datetime import UTC, datetime, timedelta, tzinfo
-from typing import Any, Generic, Literal, Protocol, TypedDict, TypeVar, Unpack, get_args
+from typing import Any, Literal, Protocol, TypedDict, Unpack, get_args
 from zoneinfo import ZoneInfo
 
 from ._errors import invalid
@@ -11,8 +11,6 @@ from ._settings import check_names
 from ._values._codec import utf8_size
 from ._values._notes import META_ATTRIBUTE, Noted
 from ._values._zones import check_without_notes
-
-In = TypeVar("In")
 
 MAX_MESSAGE_BYTES = 1 << 20  # also of all messages of one request
 MAX_ATTRIBUTES = 10
@@ -61,7 +59,7 @@ class SendOptions(TypedDict, total=False):
     Default: none, also for a follow-up job of a member."""
 
 
-class Message(Generic[In]):
+class Message[In]:
     """A payload with SendOptions of its own, which replace those of send_many."""
 
     __slots__ = ("data", "options")

@@ -3,7 +3,7 @@
 import json
 import math
 from datetime import timedelta
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any, NamedTuple
 
 from ._awaiting import explain_surplus_await
 from ._databases import _django
@@ -15,10 +15,8 @@ from ._reason import MAX_REASON_BYTES, decision_of, describe, user_gives_up
 from ._sends import queues_of
 from ._values._codec import Codec, utf8_size
 from ._values._unsaved import NOT_RUN, unsaved_text
-
-if TYPE_CHECKING:
-    from ._job import Job
-    from ._steps._flow import Flow
+lazy from ._job import Job
+lazy from ._steps._flow import Flow
 
 _MAX_RESULT_BYTES = 256 << 10
 
@@ -78,14 +76,14 @@ def technical(outcome: Outcome) -> Outcome:
     return outcome
 
 
-def is_technical(flow: "Flow | None", error: BaseException) -> bool:
+def is_technical(flow: Flow | None, error: BaseException) -> bool:
     """Reports whether neither a decision nor a deadline has caused the error of a handler."""
     if flow and flow.ended:
         return True
     return not (user_gives_up(error) or (flow and flow.is_decision_or_deadline(error)))
 
 
-def closing_fields(job: "Job[Any]") -> dict[str, Any]:
+def closing_fields(job: Job[Any]) -> dict[str, Any]:
     """Returns the follow-up jobs and the unread signals, for a delete or a restart."""
     fields: dict[str, Any] = {"Send": job._sends.jobs} if job._sends and job._sends.jobs else {}
     if "Steps" in job._message:
@@ -95,7 +93,7 @@ def closing_fields(job: "Job[Any]") -> dict[str, Any]:
     return fields
 
 
-def with_unread_signals(job: "Job[Any]", outcome: Outcome) -> Outcome:
+def with_unread_signals(job: Job[Any], outcome: Outcome) -> Outcome:
     """A failure tells the cluster which sends the job has not read, so that a successor can get them."""
     flow = job._flow
     if flow and flow.has_sent_signals and outcome.fields.startswith(',"Error":'):
@@ -117,7 +115,7 @@ def _result_text(value: object, results: Codec) -> str:
     return unsaved_text(reason)
 
 
-def after_return(job: "Job[Any]", value: object, results: Codec) -> Outcome:
+def after_return(job: Job[Any], value: object, results: Codec) -> Outcome:
     """Raises GiveUp for a result that cannot be stored, because another attempt would do the work again for nothing."""
     if isinstance(value, (GiveUp, RetryAfter)):  # returned instead of raised
         raise value
@@ -135,7 +133,7 @@ def after_return(job: "Job[Any]", value: object, results: Codec) -> Outcome:
     return Outcome("DeleteMessage", as_fields(fields), queues_of(fields))
 
 
-def after_error(job: "Job[Any]", error: BaseException) -> Outcome | None:
+def after_error(job: Job[Any], error: BaseException) -> Outcome | None:
     """Logs why a job has failed. Returns None if the worker no longer has its message."""
     job._request_pauses(error)
     _django.prepare_retry(error)
@@ -153,7 +151,7 @@ def after_error(job: "Job[Any]", error: BaseException) -> Outcome | None:
     return with_unread_signals(job, outcome)
 
 
-def _failed_outcome(job: "Job[Any]", flow: "Flow | None", error: BaseException) -> Outcome:
+def _failed_outcome(job: Job[Any], flow: Flow | None, error: BaseException) -> Outcome:
     fate, death = "is dead", {"Dead": True}
     if flow and flow.asks_for_rollback(error):
         fate, death["RollBack"] = fate if flow.rollback.commit or is_technical(flow, error) else "rolls back", True

@@ -1,13 +1,12 @@
 """Reads a list that a node returns page by page."""
 
 from collections.abc import AsyncIterator, Callable, Iterator
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from ._errors import invalid
 from ._net._calls import Api, Call
 from ._values._codec import utf8_size
 
-Item = TypeVar("Item")
 Fields = dict[str, Any]
 
 NOT_GIVEN: Any = ...
@@ -25,7 +24,7 @@ def condition(name: str, value: object) -> str:
     return value
 
 
-class Pages(Generic[Item]):
+class Pages[Item]:
     """`request` gets the query for a page, and `items` its response. A page can be empty, and still have a next one."""
 
     def __init__(self, api: Api, query: Fields, request: Callable[[Fields], Call[Fields]], items: Callable[[Fields], list[Item]]) -> None:

@@ -11,7 +11,7 @@ from ._databases._transactions import check_send
 from ._errors import ErasureError, FastQueueError, Kept, invalid
 from ._filter import JobFilter, query_of
 from ._net._calls import Api, Call
-from ._operations import Out, QueueCalls
+from ._operations import QueueCalls
 from ._pages import Fields, Pages, condition, conditions
 from ._sets import SetCalls
 from ._status import Erasure, FoundJob, JobCounts, JobStatus, plain_attributes
@@ -21,7 +21,7 @@ _ID = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
 _ENDED: Final = ("finished", "dead")
 
 
-def _found(peeked: Mapping[str, Any], queue: QueueCalls[Any, Out] | None = None) -> FoundJob[Any]:
+def _found[Out](peeked: Mapping[str, Any], queue: QueueCalls[Any, Out] | None = None) -> FoundJob[Any]:
     result, text = None, peeked.get("Result")
     if queue and peeked["State"] == "done":
         result = queue._results.decode(text) if text else queue._results.missing()
@@ -88,7 +88,7 @@ def erase(api: Api, group: str, prefix: str) -> Call[Erasure]:
     raise error
 
 
-def members(of: SetCalls, queues: Sequence[QueueCalls[Any, Out]]) -> Call[list[Pages[FoundJob[Out]]]]:
+def members[Out](of: SetCalls, queues: Sequence[QueueCalls[Any, Out]]) -> Call[list[Pages[FoundJob[Out]]]]:
     """Returns the searches for the ended members of a set, which does not record their queues."""
     if not all(isinstance(queue, QueueCalls) for queue in queues):
         raise invalid("jobs takes queues from client.queue(name).")

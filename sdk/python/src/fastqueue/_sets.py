@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping
 from contextvars import ContextVar
-from typing import Any, TypeVar
+from typing import Any
 
 from ._errors import ConflictError, FastQueueError, NotFoundError, invalid
 from ._message import SendOptions
@@ -10,9 +10,7 @@ from ._net._calls import Api, Call, log
 from ._operations import QueueCalls, Timeout, checked_name, deleted, wait_for
 from ._status import SetStatus
 
-In = TypeVar("In")
-
-_filling: ContextVar["SetCalls | None"] = ContextVar("filling", default=None)  # the latest set from exist_ok
+_filling: ContextVar[SetCalls | None] = ContextVar("filling", default=None)  # the latest set from exist_ok
 
 
 def note_follow_up(set_name: str) -> None:
@@ -31,7 +29,7 @@ class SetCalls:
         self._own: Mapping[str, Any] | None = None  # as create_set has seen it; None: any set with this name
         self._awaits_follow_ups = False
 
-    def _create(self, queue: QueueCalls[In, Any], data: In | None, options: SendOptions, exist_ok: bool) -> Call[None]:
+    def _create[In](self, queue: QueueCalls[In, Any], data: In | None, options: SendOptions, exist_ok: bool) -> Call[None]:
         fields: dict[str, Any] = {"name": self.name, "queue": queue.name}
         if options.get("if_exists") is not None:
             raise invalid("if_exists must not be given, because a set sends its job exactly once. Use exist_ok=True.")

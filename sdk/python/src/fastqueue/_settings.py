@@ -7,13 +7,11 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import cached_property
-from typing import ClassVar, TypedDict, TypeVar
+from typing import ClassVar, TypedDict
 from urllib.parse import urlsplit
 
 from ._errors import FastQueueError, InvalidError, UnavailableError, invalid
 from ._retired_options import check_silenced
-
-T = TypeVar("T")
 
 _MAX_KEY_BYTES = 64 << 10
 _MAX_PEM_BYTES = 16 << 20
@@ -58,7 +56,7 @@ class Address:
     path: str
 
     @staticmethod
-    def parse(url: str) -> "Address":
+    def parse(url: str) -> Address:
         if "@" in url:
             raise invalid("The URL must not contain a credential. Set FASTQUEUE_API_KEY instead.")
         try:
@@ -89,7 +87,7 @@ class Address:
 
 
 class Settings:
-    from_environment: ClassVar[weakref.WeakSet["Settings"]] = weakref.WeakSet()
+    from_environment: ClassVar[weakref.WeakSet[Settings]] = weakref.WeakSet()
     """The settings of all clients that were created without an address, or with that of FASTQUEUE_URL."""
 
     def __init__(self, url: str | Sequence[str] | None, options: ClientOptions) -> None:
@@ -151,7 +149,7 @@ class Settings:
             context = _load_pem(self._ca_file, "a CA file in PEM format", lambda file: ssl.create_default_context(cafile=file))
         else:
             context = ssl.create_default_context()
-        context.verify_flags &= ~ssl.VERIFY_X509_STRICT  # Python 3.13 would reject authorities that the command line accepts
+        context.verify_flags &= ~ssl.VERIFY_X509_STRICT  # Python would otherwise reject authorities that the command line accepts
         if self._cert_file:
             _load_pem(self._cert_file, "a PEM file with a certificate and its key", context.load_cert_chain)
         return context
@@ -170,7 +168,7 @@ def _key_in(file: str | os.PathLike[str]) -> str:
     return key
 
 
-def _load_pem(file: str | os.PathLike[str], purpose: str, load: Callable[[str], T]) -> T:
+def _load_pem[T](file: str | os.PathLike[str], purpose: str, load: Callable[[str], T]) -> T:
     try:
         if os.path.getsize(file) <= _MAX_PEM_BYTES:
             return load(os.fspath(file))

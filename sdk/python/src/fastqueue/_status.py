@@ -4,14 +4,13 @@ import json
 from collections.abc import Mapping
 from dataclasses import dataclass, field, fields
 from datetime import datetime
-from typing import Any, Generic, Literal, Self, TypeVar
+from typing import Any, Literal, Self
 
 from ._values._codec import untyped
 from ._values._notes import META_ATTRIBUTE, with_notes
 from ._values._step_value import without_classes
 from ._values._unsaved import unsaved_in
 
-Out = TypeVar("Out")
 JobState = Literal["ready", "delayed", "leased", "dead", "done", "cancelled", "expired"]
 
 
@@ -33,7 +32,7 @@ def _saved(step: str | None, text: str | None, meta: str | None = None) -> Any:
 def _value(text: str | None) -> Any:
     try:
         return json.loads(text) if text else None
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return text
 
 
@@ -238,7 +237,7 @@ class JobStatus:
 
 
 @dataclass(frozen=True, kw_only=True)
-class FoundJob(JobStatus, Generic[Out]):
+class FoundJob[Out](JobStatus):
     """A job from `client.find`, `client.jobs` or `set.jobs`, as it was at that moment.
 
     `waits_for`, `replaced_by`, `waiting`, `parent`, `topic`, `stop`, `restarts`, `rollback`, `compensates` and `planned`

@@ -1,11 +1,11 @@
 """The options of a step."""
 
 from datetime import timedelta
-from typing import Any, TypeAlias, TypedDict
+from typing import Any, TypedDict
 
 from ._operations import QueueCalls
 
-OnRollback: TypeAlias = tuple[QueueCalls[Any, Any] | str, Any]
+type OnRollback = tuple[QueueCalls[Any, Any] | str, Any]
 
 
 class StepOptions(TypedDict, total=False):

@@ -13,7 +13,7 @@ from ._databases._transactions import atomic
 from ._errors import invalid
 from ._message import _FIELDS
 from ._net._calls import Api
-from ._operations import In, QueueCalls, Sent
+from ._operations import QueueCalls, Sent
 from ._settings import Settings
 from ._test_run import FollowUp
 from ._values._codec import untyped
@@ -78,7 +78,7 @@ class Recording(Sequence[FollowUp]):
         self._committed()
         return list(self._actions)
 
-    def of(self, queue: QueueCalls[In, Any]) -> list[In]:
+    def of[In](self, queue: QueueCalls[In, Any]) -> list[In]:
         """Returns the payloads that were sent to a job type, topic or queue."""
         return [one.data for one in self._committed() if one.queue == queue.name]
 

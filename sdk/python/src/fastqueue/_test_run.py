@@ -22,7 +22,7 @@ from ._errors import invalid
 from ._job import Job
 from ._log_context import current_job
 from ._message import SendOptions, entry, timestamp
-from ._operations import In, Out, QueueCalls
+from ._operations import QueueCalls
 from ._outcome import is_technical
 from ._reason import decision_of, describe
 from ._retired_options import check_retired
@@ -228,7 +228,7 @@ def _run_batch(declared: Any, payloads: Sequence[object], options: RunOptions, w
     return [job.run for job in jobs]
 
 
-def _run(handler: Handler[In, Out], data: object, options: RunOptions, wait: Wait) -> Run:
+def _run[In, Out](handler: Handler[In, Out], data: object, options: RunOptions, wait: Wait) -> Run:
     check_names(options, RunOptions)
     check_retired(options)
     watch_sessions()
@@ -336,7 +336,7 @@ def _wait(job: Job[Any], value: Any) -> Any:
     return waiting_in(None)(job, value)
 
 
-def run(handler: Handler[In, Out], data: In, **options: Unpack[RunOptions]) -> Run:
+def run[In, Out](handler: Handler[In, Out], data: In, **options: Unpack[RunOptions]) -> Run:
     """Runs one attempt of a job without a node. RunOptions give it the types of a queue, and earlier attempts.
 
     Values pass through JSON, and the result is checked like that of a kept job. An error of the handler is returned
@@ -349,13 +349,13 @@ def run(handler: Handler[In, Out], data: In, **options: Unpack[RunOptions]) -> R
     return _run(handler, data, options, _wait)
 
 
-def run_batch(job: QueueCalls[In, Out], payloads: Sequence[In], **options: Unpack[RunOptions]) -> list[Run]:
+def run_batch[In, Out](job: QueueCalls[In, Out], payloads: Sequence[In], **options: Unpack[RunOptions]) -> list[Run]:
     """Calls a batch handler once without a node, and returns a Run for each payload. RunOptions apply to all."""
     if asyncio._get_running_loop():
         raise invalid("This would block the event loop. Use await asyncio.to_thread(testing.run_batch, ...).")
     return _run_batch(job, payloads, options, _wait)
 
 
-async def run_async(handler: Handler[In, Out], data: In, **options: Unpack[RunOptions]) -> Run:
+async def run_async[In, Out](handler: Handler[In, Out], data: In, **options: Unpack[RunOptions]) -> Run:
     """Like run, with the same RunOptions. An async handler runs in the current event loop."""
     return await to_thread(_run, handler, data, options, waiting_in(asyncio.get_running_loop()))

@@ -6,12 +6,10 @@ import threading
 from collections.abc import Callable
 from concurrent.futures import Future
 from functools import partial
-from typing import Any, TypeVar
-
-T = TypeVar("T")
+from typing import Any
 
 
-def to_thread(function: Callable[..., T], *arguments: Any) -> asyncio.Future[T]:
+def to_thread[T](function: Callable[..., T], *arguments: Any) -> asyncio.Future[T]:
     """Like asyncio.to_thread, whose executor rejects all calls once the main thread has ended."""
     call = partial(contextvars.copy_context().run, function, *arguments)
     try:
@@ -22,7 +20,7 @@ def to_thread(function: Callable[..., T], *arguments: Any) -> asyncio.Future[T]:
         return asyncio.wrap_future(future)
 
 
-def _run(call: Callable[[], T], future: Future[T]) -> None:
+def _run[T](call: Callable[[], T], future: Future[T]) -> None:
     if future.set_running_or_notify_cancel():
         try:
             future.set_result(call())

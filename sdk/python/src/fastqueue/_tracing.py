@@ -45,13 +45,13 @@ def _attributes(operation: str, queue: str) -> dict[str, str | int]:
     }
 
 
-def _record(span: "trace.Span", error: BaseException) -> None:
+def _record(span: trace.Span, error: BaseException) -> None:
     span.set_attribute("error.type", getattr(error, "code", None) or type(error).__qualname__)
     span.set_status(trace.StatusCode.ERROR, type(error).__qualname__)
     span.record_exception(error)
 
 
-def inject(entries: Sequence[dict[str, Any]], span: "trace.Span | None" = None) -> None:
+def inject(entries: Sequence[dict[str, Any]], span: trace.Span | None = None) -> None:
     """Adds the context of a span, or else the current one, to the messages that have room and no context."""
     if _tracer is None:
         return
@@ -65,7 +65,7 @@ def inject(entries: Sequence[dict[str, Any]], span: "trace.Span | None" = None) 
 
 
 @contextmanager
-def sending(queue: str, entries: Sequence[dict[str, Any]], *, is_batch: bool) -> Iterator["trace.Span | None"]:
+def sending(queue: str, entries: Sequence[dict[str, Any]], *, is_batch: bool) -> Iterator[trace.Span | None]:
     """The span is never the current one, because a call is a generator that its driver leaves between its steps."""
     if _tracer is None:
         yield None
@@ -100,7 +100,7 @@ def step(queue: str, message_id: str, name: str) -> AbstractContextManager[None]
 
 
 @contextmanager
-def _running(tracer: "trace.Tracer", name: str, context: Any, kind: "trace.SpanKind", attributes: Mapping[str, Any]) -> Iterator[None]:
+def _running(tracer: trace.Tracer, name: str, context: Any, kind: trace.SpanKind, attributes: Mapping[str, Any]) -> Iterator[None]:
     with tracer.start_as_current_span(name, context, kind, attributes, record_exception=False, set_status_on_exception=False) as span:
         try:
             yield

@@ -31,7 +31,7 @@ from ._errors import FastQueueError, invalid, name_queue
 from ._message import seconds
 from ._net._calls import log, restore_log
 from ._net._stream import MAX_SUBSCRIBERS, Stream
-from ._operations import In, Out, QueueCalls
+from ._operations import QueueCalls
 from ._retired_options import check_retired
 from ._settings import Settings, check_names
 from ._temporary_queues import check_consumer
@@ -101,7 +101,7 @@ class Worker:
         self._handles_signals = True
         self._hang_seconds: float = _DRAINED_HANG_TIME
 
-    def add(self, queue: QueueCalls[In, Out], handler: Handler[In, Out], **options: Unpack[WorkOptions]) -> Self:
+    def add[In, Out](self, queue: QueueCalls[In, Out], handler: Handler[In, Out], **options: Unpack[WorkOptions]) -> Self:
         """Adds a queue with its own WorkOptions, before the worker runs.
 
         By default, one of its jobs runs at a time. If the worker has concurrency or processes, it can use all of those.
@@ -113,7 +113,7 @@ class Worker:
         self._assign(queue, handler, options)
         return self
 
-    def _assign(self, queue: QueueCalls[In, Out], handler: Handler[In, Out], options: WorkOptions) -> None:
+    def _assign[In, Out](self, queue: QueueCalls[In, Out], handler: Handler[In, Out], options: WorkOptions) -> None:
         middleware = self._middleware + checked_middleware(options.get("middleware", ()))
         handling = handling_for(handler, middleware, queue._payloads, queue._results)
         if (own_pool := pool_of(options)) and self._pool:

@@ -30,7 +30,7 @@ from ._databases import _django
 from ._errors import FastQueueError, UnavailableError, invalid
 from ._message import seconds
 from ._net._calls import Api
-from ._operations import In, Out, QueueCalls
+from ._operations import QueueCalls
 from ._settings import Settings
 from ._test_program import find_program
 from ._test_recording import RecordedAction, Recording, recording
@@ -267,7 +267,7 @@ class _Working(ContextDecorator):
         self._worker.stop()
 
 
-def working(queue: QueueCalls[In, Out] | App, handler: Handler[In, Out] | None = None, **options: Unpack[WorkOptions]) -> _Working:
+def working[In, Out](queue: QueueCalls[In, Out] | App, handler: Handler[In, Out] | None = None, **options: Unpack[WorkOptions]) -> _Working:
     """Runs a worker in the background during a `with` block. Wait for its jobs with `job.result()` inside the block.
 
     Give it a queue and its `handler`, or an App, or one job of an App. An App creates its queues first, but no schedules:
@@ -279,7 +279,7 @@ def working(queue: QueueCalls[In, Out] | App, handler: Handler[In, Out] | None =
     return _Working(lambda: _worker_for(queue, handler, {"drain_time": 1, "handle_signals": False, **options}))
 
 
-def _worker_for(queue: QueueCalls[In, Out] | App, handler: Handler[In, Out] | None, options: WorkOptions) -> Worker:
+def _worker_for[In, Out](queue: QueueCalls[In, Out] | App, handler: Handler[In, Out] | None, options: WorkOptions) -> Worker:
     worker: Worker
     if isinstance(queue, App) and handler is None:
         worker = WorkerForTests(queue, None, options)

@@ -28,7 +28,7 @@ def call_after_failure(job: Job[str]) -> None:
         job.step("charge", bank.charge, job.data, job.id)
         job.wait_for("approval", 3)
         job.step("ship", carrier.ship, job.data, job.id)
-    except (SignalTimeout, StepFailed, Stopped):
+    except SignalTimeout, StepFailed, Stopped:
         job.call("refund", refund, job.id)
 
 
@@ -37,7 +37,7 @@ def fulfil(job: Job[str]) -> None:
     try:
         job.step("charge", bank.charge, job.data, job.id)
         job.step("ship", carrier.ship, job.data, job.id)
-    except (StepFailed, Stopped):
+    except StepFailed, Stopped:
         job.step("refund", bank.refund, job.id)
 
 

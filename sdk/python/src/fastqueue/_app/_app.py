@@ -18,7 +18,7 @@ from .._engine._shape import can_be_middleware
 from .._errors import InvalidError, invalid
 from .._job import Job
 from .._net._calls import Api
-from .._operations import In, Out, checked_name
+from .._operations import checked_name
 from .._retired_options import check_silenced
 from .._worker import Worker, WorkOptions
 from . import _options
@@ -29,22 +29,22 @@ from ._options import JobDefaults, JobOptions, RemoteOptions, TopicOptions, chec
 from ._types import DeadPayloads, hinted_types, is_bare_wrapper
 from ._work import AppWorker
 
-_Results = Sequence[Out | BaseException]
+type _Results[Out] = Sequence[Out | BaseException]
 _Lifespan = Callable[["App"], AbstractContextManager[Any] | AbstractAsyncContextManager[Any]]
 
 
 class _Decorator(Protocol):
     @overload
-    def __call__(self, function: Callable[[Job[In]], Awaitable[Out]], /) -> JobType[In, Out]: ...
+    def __call__[In, Out](self, function: Callable[[Job[In]], Awaitable[Out]], /) -> JobType[In, Out]: ...
     @overload
-    def __call__(self, function: Callable[[Job[In]], Out], /) -> JobType[In, Out]: ...
+    def __call__[In, Out](self, function: Callable[[Job[In]], Out], /) -> JobType[In, Out]: ...
 
 
 class _BatchDecorator(Protocol):
     @overload
-    def __call__(self, function: Callable[[list[Job[In]]], _Results[Out] | Awaitable[_Results[Out]]], /) -> JobType[In, Out]: ...
+    def __call__[In, Out](self, function: Callable[[list[Job[In]]], _Results[Out] | Awaitable[_Results[Out]]], /) -> JobType[In, Out]: ...
     @overload
-    def __call__(self, function: Callable[[list[Job[In]]], object], /) -> JobType[In, Any]: ...
+    def __call__[In](self, function: Callable[[list[Job[In]]], object], /) -> JobType[In, Any]: ...
 
 
 class App:
@@ -82,9 +82,9 @@ class App:
         _django.watch()
 
     @overload
-    def job(self, function: Callable[[Job[In]], Awaitable[Out]], /, **options: Unpack[JobOptions]) -> JobType[In, Out]: ...
+    def job[In, Out](self, function: Callable[[Job[In]], Awaitable[Out]], /, **options: Unpack[JobOptions]) -> JobType[In, Out]: ...
     @overload
-    def job(self, function: Callable[[Job[In]], Out], /, **options: Unpack[JobOptions]) -> JobType[In, Out]: ...
+    def job[In, Out](self, function: Callable[[Job[In]], Out], /, **options: Unpack[JobOptions]) -> JobType[In, Out]: ...
     @overload
     def job(self, /, **options: Unpack[JobOptions]) -> _Decorator: ...
     def job(self, function: Any = None, /, **options: Unpack[JobOptions]) -> Any:
@@ -136,9 +136,9 @@ class App:
         return self._add(job)
 
     @overload
-    def remote(self, name: str, payload: type[In], result: type[Out], **options: Unpack[RemoteOptions]) -> JobType[In, Out]: ...
+    def remote[In, Out](self, name: str, payload: type[In], result: type[Out], **options: Unpack[RemoteOptions]) -> JobType[In, Out]: ...
     @overload
-    def remote(self, name: str, payload: type[In], **options: Unpack[RemoteOptions]) -> JobType[In, Any]: ...
+    def remote[In](self, name: str, payload: type[In], **options: Unpack[RemoteOptions]) -> JobType[In, Any]: ...
     @overload
     def remote(self, name: str, payload: object = None, result: object = None, **options: Unpack[RemoteOptions]) -> JobType[Any, Any]: ...
     def remote(self, name: str, payload: object = None, result: object = None, **options: Unpack[RemoteOptions]) -> Any:
@@ -153,7 +153,7 @@ class App:
         return self._add(job)
 
     @overload
-    def topic(self, name: str, payload: type[In], **options: Unpack[TopicOptions]) -> Topic[In]: ...
+    def topic[In](self, name: str, payload: type[In], **options: Unpack[TopicOptions]) -> Topic[In]: ...
     @overload
     def topic(self, name: str, payload: object = None, **options: Unpack[TopicOptions]) -> Topic[Any]: ...
     def topic(self, name: str, payload: object = None, **options: Unpack[TopicOptions]) -> Any:

@@ -3,7 +3,7 @@
 from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Mapping
 from datetime import tzinfo
 from functools import cached_property, partial
-from typing import TYPE_CHECKING, Any, Unpack, cast
+from typing import Any, Unpack, cast
 
 from .._async_client import AsyncJobHandle, AsyncQueue
 from .._awaiting import watched
@@ -17,16 +17,14 @@ from .._engine._handler import Handling, Middleware, TypedHandler
 from .._errors import FastQueueError, NotFoundError, invalid, missing_remote
 from .._job import Job
 from .._message import Message, SendOptions
-from .._net._calls import Api, Call, T
-from .._operations import _NO_PAYLOAD, In, Out, QueueCalls, Sent, checked_name
+from .._net._calls import Api, Call
+from .._operations import _NO_PAYLOAD, QueueCalls, Sent, checked_name
 from .._pages import NOT_GIVEN
 from .._status import CustomerSchedule
 from .._values._codec import Codec
 from ._options import NEEDS_IF_EXISTS, Key
 from ._types import DEAD_ATTRIBUTES, AppHandling, Dead, payload_codec
-
-if TYPE_CHECKING:
-    from ._app import App
+lazy from ._app import App
 
 
 def _text(what: str, value: object) -> str:
@@ -35,21 +33,21 @@ def _text(what: str, value: object) -> str:
     return value if isinstance(value, str) else str(value)
 
 
-class _PlainQueue(Queue[In, Out]):
+class _PlainQueue[In, Out](Queue[In, Out]):
     """Uses the client and the types of a declaration, which are known only at their first use."""
 
-    def __init__(self, declared: "Declared[In, Out]") -> None:
+    def __init__(self, declared: Declared[In, Out]) -> None:
         self.name, self._declared = declared.name, declared
 
     def __getattr__(self, name: str) -> Any:
         return object.__getattribute__(self._declared if name in ("_api", "_payloads", "_results") else self, name)
 
 
-class Declared(QueueCalls[In, Out]):
+class Declared[In, Out](QueueCalls[In, Out]):
     _function: Callable[[Job[In]], Any] | None = None
     _is_remote = False
 
-    def __init__(self, app: "App", name: str, given: Mapping[str, Any], types: Callable[[], tuple[object, object]]) -> None:
+    def __init__(self, app: App, name: str, given: Mapping[str, Any], types: Callable[[], tuple[object, object]]) -> None:
         self.name = checked_name("queue", name)
         self.queue: Queue[In, Out] = _PlainQueue(self)
         """The queue at the lower level. It adds no key or group, and creates nothing by itself."""
@@ -102,7 +100,7 @@ class Declared(QueueCalls[In, Out]):
     ) -> Call[list[Sent | FastQueueError]]:
         return self._with_queue(partial(super()._send_batch, entries, before, key))
 
-    def _with_queue(self, call: Callable[[], Call[T]]) -> Call[T]:
+    def _with_queue[T](self, call: Callable[[], Call[T]]) -> Call[T]:
         deployment = self._app._deployment
         if isinstance(self, Topic):
             self._app._import_jobs()  # a subscriber without a queue would miss the message
@@ -153,11 +151,11 @@ class Declared(QueueCalls[In, Out]):
         await insert_async(insert, database_of(using), "send_to_outbox")
 
 
-class Topic(Declared[In, None]):
+class Topic[In](Declared[In, None]):
     """A topic of an App. A send starts each job that has the topic in `on`."""
 
 
-class JobType(Declared[In, Out], TypedHandler):
+class JobType[In, Out](Declared[In, Out], TypedHandler):
     """A declared job. It is accepted wherever a queue or a handler is."""
 
     _is_of_app = True

@@ -1,7 +1,7 @@
 """Sends the declarations of an App to a node, which compares them with the cluster."""
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from .._errors import FastQueueError
 from .._message import zone_name
@@ -10,15 +10,13 @@ from .._net._lanes import Lane
 from .._queue_setup import deploy
 from .._warnings import warn_once
 from ._limiter import check_batches
-
-if TYPE_CHECKING:
-    from ._app import App
-    from ._declared import Declared
+lazy from ._app import App
+lazy from ._declared import Declared
 
 Fields = dict[str, Any]
 
 
-def _schedule_of(job: "Declared[Any, Any]") -> Fields:
+def _schedule_of(job: Declared[Any, Any]) -> Fields:
     message = {"MessageBody": "null", "MessageDeduplicationId": "cron", "IfExists": "ignore"}
     zone = zone_name(job._given.get("time_zone", "UTC"))
     return {"name": job.name, "queue": job.name, "cron": job._given["cron"], "time_zone": zone, "message": message}
@@ -27,7 +25,7 @@ def _schedule_of(job: "Declared[Any, Any]") -> Fields:
 class Deployment:
     """The requests of one App to /v1/deployments. It remembers which queues are ready for sends."""
 
-    def __init__(self, app: "App") -> None:
+    def __init__(self, app: App) -> None:
         self._app = app
         self._label = f"{app.name}/python"
         self.forget()

@@ -4,15 +4,13 @@ import math
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from datetime import timedelta
-from typing import TYPE_CHECKING, Any, TypedDict
+from typing import Any, TypedDict
 
 from .._client import Queue
 from .._errors import FastQueueError
 from .._net._calls import Api, Call
 from .._warnings import warn_once
-
-if TYPE_CHECKING:
-    from ._declared import Declared
+lazy from ._declared import Declared
 
 
 class LimiterOptions(TypedDict, total=False):
@@ -37,7 +35,7 @@ class Limiter:
     """The limiter at the lower level, as in `queue.update(paused=True)`."""
 
 
-def check_batches(api: Api, declared: Mapping[str, "Declared[Any, Any]"], names: Iterable[str]) -> Call[None]:
+def check_batches(api: Api, declared: Mapping[str, Declared[Any, Any]], names: Iterable[str]) -> Call[None]:
     """Checks the batch handlers among the named jobs. Only the limiter of another program needs a request."""
     for job in [declared[name] for name in names]:
         if "batch" in job._given and (limiter := job._settings.get("limited_by")):

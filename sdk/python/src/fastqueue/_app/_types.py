@@ -4,25 +4,22 @@ from collections.abc import Callable, Collection, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from types import UnionType
-from typing import TYPE_CHECKING, Annotated, Any, Generic, Never, NoReturn, Union, get_args, get_origin
+from typing import Annotated, Any, Never, NoReturn, Union, get_args, get_origin
 
 from .._endings import fatal
 from .._engine._handler import Handling, Middleware, checked_middleware
 from .._errors import InvalidError, invalid
 from .._hints import evaluated, job_annotation, signature_of
 from .._job import Job
-from .._operations import In
 from .._outcome import ClaimKey, Failed
 from .._values._codec import Codec
-
-if TYPE_CHECKING:
-    from ._declared import JobType
+lazy from ._declared import JobType
 
 DEAD_ATTRIBUTES = {field: f"fastqueue.dead.{field}" for field in ("id", "queue", "error")}
 
 
 @dataclass(frozen=True)
-class Dead(Generic[In]):
+class Dead[In]:
     """What the job of `on_dead` gets: the `payload`, `id`, `queue` and last `error` of the dead job.
 
     Without a type, a payload that is not JSON is a str.
@@ -94,7 +91,7 @@ def payload_codec(queue: str, kind: object) -> Codec:
 
 
 class AppHandling(Handling):
-    def __init__(self, declared: "JobType[Any, Any]", outer: tuple[Middleware, ...]) -> None:
+    def __init__(self, declared: JobType[Any, Any], outer: tuple[Middleware, ...]) -> None:
         middleware = outer + checked_middleware(declared._given["middleware"])
         super().__init__(declared._handler(), middleware, declared._payloads, declared._results)
         self._arguments = (declared, outer)

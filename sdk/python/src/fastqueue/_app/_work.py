@@ -6,7 +6,7 @@ import itertools
 import logging
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack, suppress
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from .. import _clock as time
 from .._engine._gate import gate
@@ -23,9 +23,7 @@ from .._worker import Worker
 from ._declared import JobType
 from ._options import suggestion
 from ._types import DeadPayloads
-
-if TYPE_CHECKING:
-    from ._app import App
+lazy from ._app import App
 
 _SLOTS = 10
 _LONG_RUN_SECONDS = 600
@@ -33,7 +31,7 @@ _BLOCKED_SECONDS = 60
 
 
 class AppWorker(Worker):
-    def __init__(self, app: "App", only: Sequence[str] | None, health_port: int | None, overrides: WorkOptions) -> None:
+    def __init__(self, app: App, only: Sequence[str] | None, health_port: int | None, overrides: WorkOptions) -> None:
         super().__init__()
         check_names(overrides, WorkOptions)
         check_retired(overrides)
@@ -160,7 +158,7 @@ class AppWorker(Worker):
 class WorkerForTests(AppWorker):
     """Its queues exist before it runs. It creates no schedule, which would send jobs at random moments."""
 
-    def __init__(self, app: "App", only: Sequence[str] | None, overrides: WorkOptions) -> None:
+    def __init__(self, app: App, only: Sequence[str] | None, overrides: WorkOptions) -> None:
         super().__init__(app, only, None, overrides)
         app._api().run(app._deployment.for_send(app._api(), self._names, "work"))
 

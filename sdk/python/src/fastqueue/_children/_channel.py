@@ -29,7 +29,7 @@ class Sender:
             for start in range(0, len(data), _PART_BYTES):
                 part = data[start : start + _PART_BYTES]
                 self._file.write(_HEAD.pack(number, len(part), start + len(part) == len(data)) + part)
-        except (BrokenPipeError, ValueError):
+        except BrokenPipeError, ValueError:
             return False
         return True
 

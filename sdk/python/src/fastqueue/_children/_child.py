@@ -68,7 +68,7 @@ def _plain(value: object) -> object:
 class _LogForwarder(logging.Handler):
     """Passes the records of jobs to the worker, whose logging is often set up where a child does not run."""
 
-    def __init__(self, child: "_Child") -> None:
+    def __init__(self, child: _Child) -> None:
         super().__init__()
         self._child = child
 

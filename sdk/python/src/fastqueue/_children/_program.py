@@ -66,7 +66,7 @@ def main_script() -> Script | None:
     try:
         source = Path(file := main.__file__ or "").read_bytes()
         body = ast.parse(source).body
-    except (AttributeError, OSError, SyntaxError, ValueError):
+    except AttributeError, OSError, SyntaxError, ValueError:
         return None
     line = _current_line(main)
     before = [statement for statement in body if (statement.end_lineno or 0) < line]

@@ -3,13 +3,11 @@
 from collections.abc import Awaitable, Iterator
 from contextlib import contextmanager
 from importlib import import_module
-from typing import Any, TypeVar
+from typing import Any
 
 from .._endings import Failed
 from .._log_context import RunningJob
 from . import _django
-
-T = TypeVar("T")
 
 _ROLLED_BACK = (
     "autocommit_off: the job has left autocommit off and a transaction open, which was rolled back. "
@@ -44,7 +42,7 @@ def restoring_autocommit(job: RunningJob) -> Iterator[None]:
         raise Failed(_ROLLED_BACK)
 
 
-async def restoring_autocommit_async(job: RunningJob, work: Awaitable[T]) -> T:
+async def restoring_autocommit_async[T](job: RunningJob, work: Awaitable[T]) -> T:
     """Awaits an async handler or step. Async jobs share a connection, so a rollback fails each job that has used the transaction."""
     is_rolled_back = False
     try:

@@ -3,16 +3,14 @@
 import os
 import threading
 from collections import deque
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from .. import _clock, _tracing
 from .._errors import AuthError, FastQueueError, QueueFullError, UnavailableError, UpgradeError
 from .._message import size
 from .._net._calls import Api, Call, log
 from . import _django
-
-if TYPE_CHECKING:
-    from .._operations import QueueCalls
+lazy from .._operations import QueueCalls
 
 _MAX_JOBS = 10_000  # of one queue, like the next limit
 _MAX_BYTES = 64 << 20
@@ -20,13 +18,13 @@ _EXIT_SECONDS = 30
 _THREAD = "fastqueue-backlog"
 
 _lock = threading.Lock()
-_backlogs: dict[tuple[Api, str], "_Backlog"] = {}  # by client and queue
+_backlogs: dict[tuple[Api, str], _Backlog] = {}  # by client and queue
 
 
 class PendingSend:
     """The hook of a commit. It never raises an error, which would skip the other hooks, and invite a second order."""
 
-    def __init__(self, queue: "QueueCalls[Any, Any]", fields: dict[str, Any]) -> None:
+    def __init__(self, queue: QueueCalls[Any, Any], fields: dict[str, Any]) -> None:
         """Fails if the backlog is full, while the transaction can still roll back."""
         self.api, self.recording = queue._api, queue._recording
         self.queue, self.fields, self.bytes = queue, fields, size(fields)
@@ -76,7 +74,7 @@ class PendingSend:
         log.error("The transaction is committed, but its job for %s with the key %r was not sent: %s", self.queue.name, key, error)
 
 
-def is_behind(queue: "QueueCalls[Any, Any]") -> bool:
+def is_behind(queue: QueueCalls[Any, Any]) -> bool:
     """Reports whether a new job would overtake those of earlier commits."""
     return (queue._api, queue.name) in _backlogs
 

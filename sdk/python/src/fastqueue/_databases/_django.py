@@ -9,14 +9,12 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import partial
 from importlib import import_module
-from typing import Any, TypeVar
+from typing import Any
 from weakref import WeakKeyDictionary
 
 from .._log_context import current_job
 from .._net._calls import log
 from .._warnings import warn_once
-
-T = TypeVar("T")
 
 _TRUSTED_SECONDS = 1  # for which a connection without a sign of trouble needs no test query
 
@@ -37,7 +35,7 @@ def set_up() -> None:
         django.setup()
 
 
-def importing(load: Callable[[], T]) -> T:
+def importing[T](load: Callable[[], T]) -> T:
     """Tries without the setup first, because a module may prepare the environment for its own."""
     try:
         return load()

@@ -4,7 +4,7 @@ import asyncio
 import os
 import sys
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import Any
 from weakref import WeakKeyDictionary
 
 from .._errors import invalid
@@ -12,9 +12,7 @@ from ._backlog import PendingSend, is_behind
 from ._django import connections
 from ._sessions import has_outer_transaction, raise_if_aborted, running_hooks
 from ._transactions import atomic, check_send, is_immediate, on_commit, refuse
-
-if TYPE_CHECKING:
-    from .._operations import QueueCalls
+lazy from .._operations import QueueCalls
 
 _waiting = WeakKeyDictionary[Any, list[PendingSend]]()  # by SQLAlchemy's transaction or savepoint
 
@@ -71,7 +69,7 @@ def _run_hooks(database: Any) -> None:
         raise
 
 
-def send_on_commit(queue: "QueueCalls[Any, Any]", fields: dict[str, Any], database: Any, *, awaits_others: bool) -> None:
+def send_on_commit(queue: QueueCalls[Any, Any], fields: dict[str, Any], database: Any, *, awaits_others: bool) -> None:
     send = PendingSend(queue, fields)
     others = atomic() if awaits_others and not is_immediate.get() else []
     if not isinstance(database, str):

@@ -17,7 +17,7 @@ _MAX_THREADS = min(32, (os.cpu_count() or 1) + 4)  # as in asyncio
 
 
 class _Call(Future[Any]):
-    def __init__(self, function: Callable[[], Any], abandon: Callable[["_Call"], None]) -> None:
+    def __init__(self, function: Callable[[], Any], abandon: Callable[[_Call], None]) -> None:
         super().__init__()
         self._function = function
         self._abandon = abandon

@@ -5,7 +5,7 @@ import inspect
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager, AbstractContextManager, AsyncExitStack, ExitStack, suppress
 from types import UnionType
-from typing import Any, TypeAlias, get_args, get_origin
+from typing import Any, get_args, get_origin
 
 from .. import _clock as time
 from .. import _tracing
@@ -18,7 +18,6 @@ from .._forks import EndsForks
 from .._hints import classes_in, evaluated, job_annotation, signature_of
 from .._job import Job
 from .._log_context import current_job
-from .._operations import In, Out
 from .._outcome import Failed, Outcome, after_error, after_return
 from .._reason import decision_of
 from .._steps._step_run import send_clean_up
@@ -26,9 +25,10 @@ from .._steps._step_timeout import spare_thread
 from .._values._codec import Codec
 from ._shape import can_be_middleware, takes_a_job
 
-Handler: TypeAlias = Callable[[Job[In]], Out] | Callable[[Job[In]], Awaitable[Out]]
-Middleware: TypeAlias = Callable[[Job[Any]], AbstractContextManager[Any] | AbstractAsyncContextManager[Any]]
-Wait: TypeAlias = Callable[[Job[Any], Awaitable[Any]], Any]  # runs a coroutine for a thread, and returns its value
+type Handler[In, Out] = Callable[[Job[In]], Out] | Callable[[Job[In]], Awaitable[Out]]
+# This is no type statement, because the checks of options read it.
+Middleware = Callable[[Job[Any]], AbstractContextManager[Any] | AbstractAsyncContextManager[Any]]
+type Wait = Callable[[Job[Any], Awaitable[Any]], Any]  # runs a coroutine for a thread, and returns its value
 
 _ASYNC_MIDDLEWARE = "Async middleware needs a handler with async def. Use @contextmanager for the others."
 _SWALLOWED_RETRY = "swallowed_retry: middleware has caught the job's RetryAfter, so the job has not done its work. Raise the error again"

@@ -61,7 +61,7 @@ class Threads:
     limit: int = 0  # one for each slot, because each thread can keep a database connection
     count: int = 0  # without the abandoned ones
     idle: int = 0  # threads that wait, minus the turns that wait
-    turns: "SimpleQueue[ThreadRunner | None]" = field(default_factory=SimpleQueue)
+    turns: SimpleQueue[ThreadRunner | None] = field(default_factory=SimpleQueue)
 
     def allow(self, limit: int) -> None:
         """Raises the limit. A turn that was meant for a thread that has a job then gets a new thread."""

@@ -15,7 +15,7 @@ def takes_a_job(function: Any) -> bool:
     """It does not look through decorators, because they can add arguments."""
     try:
         signature = signature_of(function, follow_wrapped=False)
-    except (TypeError, ValueError):  # some built-in functions have none
+    except TypeError, ValueError:  # some built-in functions have none
         return callable(function)
     try:
         signature.bind(None)

@@ -60,7 +60,7 @@ class _Send:
 class _Line:
     """The sends of one event loop to one queue at one address. A client that leaves a frozen node also leaves the line there."""
 
-    def __init__(self, api: Api, name: tuple[int, str], lines: dict[tuple[int, str], "_Line"]) -> None:
+    def __init__(self, api: Api, name: tuple[int, str], lines: dict[tuple[int, str], _Line]) -> None:
         self._api, self._lines = api, lines
         self._node, self._queue = name
         self._loop = asyncio.get_running_loop()

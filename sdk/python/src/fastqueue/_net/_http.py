@@ -181,7 +181,7 @@ class _LoopConnections:
         self.thread = threading.current_thread()
         self.life = self._live()
 
-    async def _live(self) -> AsyncGenerator[None, None]:
+    async def _live(self) -> AsyncGenerator[None]:
         """An event loop closes its generators before its end, and so these connections."""
         try:
             yield

@@ -68,7 +68,7 @@ class Lane:
         while self.line and self._take():
             try:
                 self.line.popleft().set_result(None)
-            except (IndexError, RuntimeError, asyncio.InvalidStateError, concurrent.futures.InvalidStateError):
+            except IndexError, RuntimeError, asyncio.InvalidStateError, concurrent.futures.InvalidStateError:
                 self._free.append(True)  # that call has ended, or another thread was faster
 
 

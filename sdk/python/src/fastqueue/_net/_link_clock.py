@@ -11,7 +11,7 @@ class Moment:
     def __init__(self) -> None:
         self.monotonic, self.wall = time.monotonic(), time.time()
 
-    def since(self, earlier: "Moment") -> float:
+    def since(self, earlier: Moment) -> float:
         return max(self.monotonic - earlier.monotonic, self.wall - earlier.wall)
 
 

@@ -62,7 +62,7 @@ def meta_of(bodies: list[str]) -> str:
 def _recorded_columns(call: Entry) -> set[str] | None:
     try:
         return set(json.loads(call["Meta"])["columns"])
-    except (KeyError, TypeError, ValueError):
+    except KeyError, TypeError, ValueError:
         return None
 
 

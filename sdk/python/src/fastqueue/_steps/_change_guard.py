@@ -21,13 +21,12 @@ import sys
 import threading
 from collections.abc import Iterable, Iterator
 from datetime import datetime
-from typing import Any, NoReturn, Protocol, TypeVar
+from typing import Any, NoReturn, Protocol
 
 from .. import _clock as time
 from .._endings import TIME_LIMIT, Failed, JobCancelled, RunEnded
 
 Entry = dict[str, Any]  # a step record, as in a delivery
-T = TypeVar("T")
 
 _OPTIONS = ("compensation", "commit")  # saved before their step begins, so its effect may have happened
 _WORK = ("step", "call", *_OPTIONS)
@@ -320,7 +319,7 @@ class ChangeGuard:
         for pause in self._polls(can_be_cancelled=True):
             await asyncio.sleep(pause)
 
-    def without_held(self, steps: Iterable[T]) -> list[T]:
+    def without_held[T](self, steps: Iterable[T]) -> list[T]:
         """A branch on its way to the record must not wait for the steps that wait for it."""
         is_catching_up = self.record and not self._flow.ended
         return [step for step in steps if not (is_catching_up and step in self.held)]

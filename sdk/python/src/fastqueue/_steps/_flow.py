@@ -8,7 +8,7 @@ from collections import defaultdict, deque
 from collections.abc import Callable, Coroutine
 from contextlib import suppress
 from functools import cached_property
-from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
+from typing import Any, NoReturn
 
 from .._endings import ChildFailed, GiveUp, JobCancelled, RunEnded, SignalTimeout, StepFailed, Stopped, fatal
 from .._errors import InvalidError, invalid
@@ -25,14 +25,11 @@ from ._change_guard import ChangeGuard, is_counted, is_valid_in
 from ._replay_order import ReplayOrder
 from ._rollback import Rollback
 from ._step_host import SAVED_BUT_STOPPED, Refusal, Saved
-
-if TYPE_CHECKING:
-    from .._job import Job
-    from ._step_run import Step
+lazy from .._job import Job
+lazy from ._step_run import Step
 
 Entry = dict[str, Any]  # as in a delivery
 End = Outcome | BaseException  # a return that uses no attempt, or what takes the place of the handler's error
-Error = TypeVar("Error", bound=Exception)
 
 REQUIRED_LEVEL = 7
 """The level that the cluster must have for steps, waits and calls."""
@@ -78,7 +75,7 @@ def _severity(end: End) -> int:
 class Flow:
     """The first step, wait or call of a run creates it. The lock guards it, because steps can run in several threads."""
 
-    def __init__(self, job: "Job[Any]", max_attempts: int) -> None:
+    def __init__(self, job: Job[Any], max_attempts: int) -> None:
         self.job = job
         self.max_attempts = max_attempts
         self.rollback = Rollback()
@@ -184,12 +181,12 @@ class Flow:
             for one in self._furthest_records
         )
 
-    def noted(self, error: Error) -> Error:
+    def noted[Error: Exception](self, error: Error) -> Error:
         """Returns a failure or stop that the handler is about to get."""
         self.raised[error] = self.job._sends.count if self.job._sends else 0
         return error
 
-    def current_step(self) -> "Step | None":
+    def current_step(self) -> Step | None:
         """Returns the step of this run whose function has called this, or has started its task."""
         step = inside.get()
         return step if step and step._flow is self else None
@@ -381,7 +378,7 @@ class Flow:
         self._first_failure = (self._first_failure or name) if is_failure else None
         self._retry_from[name] = self._first_failure or name
 
-    def remove(self, step: "Step") -> None:
+    def remove(self, step: Step) -> None:
         with self.lock:
             del self.running[step]
             self.failing.discard(step)
@@ -409,7 +406,7 @@ class Flow:
         """Reports whether a branch in this loop has saved a step, and has had no turn to begin its next one."""
         return any(own is loop and step not in self.running for step, own in self.resuming.copy().items())
 
-    def can_save_failure(self, failing: "Step", loop: asyncio.AbstractEventLoop | None = None) -> bool:
+    def can_save_failure(self, failing: Step, loop: asyncio.AbstractEventLoop | None = None) -> bool:
         """Gives a failing step its turn, unless it would have to wait or the run has ended."""
         with self.lock:
             return not (self.ended or self._is_between_steps(loop) or self._must_wait(lambda: None, failing))

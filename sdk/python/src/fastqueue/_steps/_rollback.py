@@ -1,6 +1,6 @@
 """The options on_rollback and commit. The cluster enforces their rules."""
 
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any, NamedTuple
 
 from .. import _tracing
 from .._errors import InvalidError, invalid
@@ -8,9 +8,7 @@ from .._message import Message, entry
 from .._operations import QueueCalls, checked_name
 from .._step import OnRollback
 from .._values._codec import Codec, utf8_size
-
-if TYPE_CHECKING:
-    from ._flow import Flow
+lazy from ._flow import Flow
 
 _MAX_PAYLOAD_BYTES = 256 << 10
 
@@ -36,7 +34,7 @@ class Rollback:
             self.commit = name
 
 
-def rollback_fields(flow: "Flow", noun: str, name: str) -> dict[str, Any]:
+def rollback_fields(flow: Flow, noun: str, name: str) -> dict[str, Any]:
     """Returns what the options add to a try or a call, or ends the run."""
     on_rollback, commit = flow.rollback.options[name]
     fields: dict[str, Any] = {"Commit": True} if commit else {}

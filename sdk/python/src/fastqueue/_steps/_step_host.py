@@ -1,10 +1,9 @@
 """What a step needs from the program that runs its job."""
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
+from typing import Any, NamedTuple, Protocol
 
-if TYPE_CHECKING:
-    from .._job import Job
+lazy from .._job import Job
 
 
 class Refusal(NamedTuple):
@@ -31,14 +30,14 @@ class StepHost(Protocol):
     until_empty: bool
     """The worker does not wait for delayed jobs, so the node must not postpone its calls."""
 
-    def is_stopping(self, job: "Job[Any]") -> bool: ...
+    def is_stopping(self, job: Job[Any]) -> bool: ...
 
-    def pause(self, job: "Job[Any]", scope: str, seconds: int, /) -> None: ...
+    def pause(self, job: Job[Any], scope: str, seconds: int, /) -> None: ...
 
-    def watch_step(self, job: "Job[Any]", name: str, timeout: float | None) -> None:
+    def watch_step(self, job: Job[Any], name: str, timeout: float | None) -> None:
         """Learns that the function of a step with a timeout begins, or with None, that it has ended."""
 
-    def save(self, job: "Job[Any]", step: str, is_unexpected: bool, done: Saved) -> None:
+    def save(self, job: Job[Any], step: str, is_unexpected: bool, done: Saved) -> None:
         """Writes the JSON member "Try", or "Step" with its "Send", and calls done in any thread.
 
         is_unexpected is as in Outcome.

@@ -185,7 +185,7 @@ class Step:
         others = self._flow.undoable - {self}
         return not (first_failed(others) or self._flow.job._cause or others.isdisjoint(self._flow.running.copy()))
 
-    def _before_commit(self) -> "tuple[End | None, Step | None]":
+    def _before_commit(self) -> tuple[End | None, Step | None]:
         """Returns why the commit must not begin: the end of the run, or a failed step. That step saves its failure when no other runs."""
         flow = self._flow
         if failed := first_failed(flow.undoable - {self}):

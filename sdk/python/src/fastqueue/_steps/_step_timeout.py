@@ -5,16 +5,14 @@ import inspect
 import math
 from collections.abc import Awaitable, Coroutine
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from .. import _clock as time
 from .._endings import GiveUp, RetryAfter, RunEnded
 from .._outcome import Failed
 from .._reason import decision_of, describe
-
-if TYPE_CHECKING:
-    from .._job import Job
-    from ._flow import Flow
+lazy from .._job import Job
+lazy from ._flow import Flow
 
 POLL_SECONDS = 0.01
 
@@ -28,13 +26,13 @@ def _awaits_thread(value: object) -> bool:
     return False
 
 
-def spare_thread(job: "Job[Any]", task: asyncio.Task[Any]) -> None:
+def spare_thread(job: Job[Any], task: asyncio.Task[Any]) -> None:
     """An interrupted job must not overlap with its successor. So a task in asyncio.to_thread gets its cancellation after that call."""
     if job._is_interrupted and _awaits_thread(task.get_coro()) and (awaited := getattr(task, "_fut_waiter", None)):
         awaited.cancel = lambda *_, **__: False
 
 
-async def delaying_cancel(flow: "Flow", call: Coroutine[Any, Any, Any], has_options: bool) -> Any:
+async def delaying_cancel(flow: Flow, call: Coroutine[Any, Any, Any], has_options: bool) -> Any:
     """Lets a step finish if its branch is cancelled because another branch waits, as a TaskGroup does.
 
     With on_rollback or commit, it also delays a cancellation during asyncio.to_thread, or a compensation could overtake the thread.
@@ -56,7 +54,7 @@ async def delaying_cancel(flow: "Flow", call: Coroutine[Any, Any, Any], has_opti
 class StepTimeout:
     """Wraps the function. It needs no timer, because job.check and job.sleep read the clock."""
 
-    def __init__(self, job: "Job[Any]", name: str, seconds: float) -> None:
+    def __init__(self, job: Job[Any], name: str, seconds: float) -> None:
         self.cause = f'step "{name}" has not ended within {seconds:g} s'
         self._job = job
         self._name = name

@@ -25,7 +25,7 @@ class Noted(str):
     notes: dict[str, Any]
 
     @staticmethod
-    def of(text: str, **notes: Any) -> "Noted":
+    def of(text: str, **notes: Any) -> Noted:
         noted = Noted(text)
         noted.notes = getattr(text, "notes", {}) | notes
         return noted
@@ -41,7 +41,7 @@ def with_notes(text: str, packed: Any) -> str:
     try:
         notes = packed and json.loads(packed if packed[0] == "{" else zlib.decompressobj().decompress(base64.b64decode(packed), 1 << 24))
         return Noted.of(text, **notes) if notes and notes["crc"] == zlib.crc32(text.encode()) else text
-    except (ValueError, LookupError, TypeError, RecursionError, zlib.error):
+    except ValueError, LookupError, TypeError, RecursionError, zlib.error:
         return text
 
 

@@ -199,11 +199,12 @@ def _joined(data: Any, types: Any, join_class: Callable[[Any, Any], Any]) -> Any
         case ["class" | "changed", *_]:
             return join_class(data, types)
         case ["dict", *inner]:
-            return _collected(dict, list(zip(map(join, data, inner[::2]), map(join, data.values(), inner[1::2]), strict=True)))
+            keys, values = map(join, data, inner[::2], strict=False), map(join, data.values(), inner[1::2], strict=False)
+            return _collected(dict, list(zip(keys, values, strict=True)))
         case [name, factory, inner] if name in _DICTS:
             return _collected(partial(defaultdict, _FACTORIES.get(factory)) if name == "defaultdict" else _DICTS[name], join(data, inner))
         case [name, *inner]:
-            return _collected(_COLLECTIONS[name], list(map(join, data, inner)))
+            return _collected(_COLLECTIONS[name], list(map(join, data, inner, strict=False)))
     return _TEXTS[types][1](data)
 
 

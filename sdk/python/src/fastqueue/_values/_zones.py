@@ -50,7 +50,7 @@ def _zoned(value: Any, zone: list[Any]) -> Any:
         return value
     try:
         zoned = value.replace(tzinfo=ZoneInfo(zone[0]), fold=int(zone[1:] == [1]))
-    except (LookupError, TypeError, OSError):
+    except LookupError, TypeError, OSError:
         raise ValueError("This machine does not know a time zone of the value. Install or update tzdata.") from None
     return zoned if zoned.utcoffset() == value.utcoffset() else value  # A serializer or validator can have converted it.
 

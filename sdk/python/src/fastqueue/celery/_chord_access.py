@@ -53,7 +53,7 @@ class ChordAccess:
         rights = api.run(_access.rights(api))
         try:
             return rights, _fits(self._queue.details())
-        except (AuthError, NotFoundError):
+        except AuthError, NotFoundError:
             return rights, None
 
     def _try_to_count(self) -> str:

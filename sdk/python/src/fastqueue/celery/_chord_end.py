@@ -8,7 +8,7 @@ A slow task adds heartbeats to the events, so that the check can tell it from a 
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from celery import uuid
 from celery.canvas import maybe_signature
@@ -22,9 +22,7 @@ from .._net._calls import log
 from ._chord_log import ENDED, HEARTBEAT, ChordLog, Event, Tally, name_of
 from ._repeatable import repeatable
 from ._time_limit import run_after_task
-
-if TYPE_CHECKING:
-    from ._chords import ChordBackend
+lazy from ._chords import ChordBackend
 
 _HEARTBEAT_SECONDS = 3
 _SEND_SECONDS = 5  # this estimate and the next allow for a slow cluster
@@ -34,7 +32,7 @@ _READ_SECONDS = 0.02
 class ChordEnd:
     def __init__(
         self,
-        backend: "ChordBackend",
+        backend: ChordBackend,
         chord: ChordLog,
         events: list[Event],
         signature: Any,

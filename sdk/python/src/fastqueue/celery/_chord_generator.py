@@ -13,7 +13,7 @@ class LazyHeader:
         self._frozen: list[Any] = []
 
     @classmethod
-    def of(cls, results: Any, start: Callable[[list[Any]], None]) -> "LazyHeader | None":
+    def of(cls, results: Any, start: Callable[[list[Any]], None]) -> LazyHeader | None:
         """A backend is not given the header. If Celery keeps it elsewhere, this returns None, and the caller reads all results."""
         generator = getattr(results, "_regen__it", None)
         if not inspect.isgenerator(generator) or inspect.getgeneratorstate(generator) != inspect.GEN_CREATED:

@@ -64,7 +64,7 @@ def typed_options(options: Mapping[str, Any]) -> dict[str, Any]:
         if isinstance(value, str) and name in _SWITCHES + _NUMBERS:
             try:
                 typed[name] = float(value) if name in _NUMBERS else bool(value and strtobool(value.strip()))
-            except (TypeError, ValueError):
+            except TypeError, ValueError:
                 wanted = "a number of seconds" if name in _NUMBERS else "True or False"
                 raise invalid(f'The transport option "{name}" must be {wanted}, but is {value!r:.100}.') from None
     return typed

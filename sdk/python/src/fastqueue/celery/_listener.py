@@ -28,14 +28,14 @@ _PAUSE = 1.5  # a longer time between two steps
 
 Wake = Callable[[], None]  # a method of a transport
 
-_listeners: WeakValueDictionary[object, "Listener"] = WeakValueDictionary()
+_listeners: WeakValueDictionary[object, Listener] = WeakValueDictionary()
 
 
 def _key(queue: Queue[str, str]) -> object:
     return os.getpid(), queue.name, *queue._api.settings.addresses
 
 
-def join(queue: Queue[str, str], wake_loop: Wake) -> "Listener | None":
+def join(queue: Queue[str, str], wake_loop: Wake) -> Listener | None:
     """Shares the listener that this process already has for a queue.
 
     rpc:// names its queue by the ID of a thread, which later threads reuse, and it never cancels its consumer.

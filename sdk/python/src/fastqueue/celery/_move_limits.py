@@ -9,14 +9,12 @@ from bisect import bisect_right
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from itertools import accumulate
-from typing import Any, TypeVar
+from typing import Any
 
 from .._client import Queue
 from .._errors import FastQueueError, NotFoundError, QueueFullError
 from . import _room
 from ._move_report import Report
-
-T = TypeVar("T")
 
 JOB_BYTES = 100  # what a quota counts for a job besides its content
 _USABLE_SHARE = 0.9
@@ -84,7 +82,7 @@ class Limits:
             say = self._report.problem if is_hopeless and self._report.is_dry_run else self._report.note
             say(f"The {self._report.noun} {verdict} {limit.name}: {sizes}. Producers fail at that limit, so raise it first.")
 
-    def portions(self, queue: Queue[str, str], items: list[T], size_of: Callable[[T], int]) -> Iterator[list[T]]:
+    def portions[T](self, queue: Queue[str, str], items: list[T], size_of: Callable[[T], int]) -> Iterator[list[T]]:
         """Yields the items in order, while their quota has room. The caller stores each portion before it asks for the next."""
         if self._quotas[queue.name].fits:
             yield items

@@ -41,7 +41,7 @@ def move(app: Any, redis_url: str, report: Report) -> None:
         kind, url = by_url(redis_url, app.loader)
         old = kind(app=app, url=url)
         old.client.ping()
-    except (ValueError, TypeError, ImproperlyConfigured):
+    except ValueError, TypeError, ImproperlyConfigured:
         raise click.UsageError(BAD_URL) from None
     new = _DryBackend(app, app.backend.url) if report.is_dry_run else app.backend
     new._cluster.check()

@@ -207,7 +207,7 @@ def _send(queue: Queue[str, str], entries: list[Entry]) -> list[FastQueueError |
         return [None]
     try:
         errors = [sent if isinstance(sent, FastQueueError) else None for sent in queue._api.run(queue._send_batch(entries))]
-    except (InvalidError, NotFoundError):  # one invalid entry fails its whole batch
+    except InvalidError, NotFoundError:  # one invalid entry fails its whole batch
         half = len(entries) // 2
         return _send(queue, entries[:half]) + _send(queue, entries[half:])
     return [_send(queue, [one])[0] if isinstance(error, InvalidError) else error for one, error in zip(entries, errors, strict=True)]

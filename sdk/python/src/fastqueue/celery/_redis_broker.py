@@ -94,7 +94,7 @@ class RedisBroker:
         try:
             transport = Connection(url, transport_options=options, ssl=settings.broker_use_ssl).transport
             self.channel = transport.create_channel(transport)
-        except (ValueError, TypeError):
+        except ValueError, TypeError:
             raise click.UsageError(BAD_URL) from None
         self._client = Redis(connection_pool=self.channel.pool)  # the channel's client adds the prefix to only some commands
         self._unacked = (self._key(self.channel.unacked_key), self._key(self.channel.unacked_index_key))

@@ -21,7 +21,7 @@ import threading
 import traceback
 from collections.abc import Callable
 from contextlib import nullcontext, suppress
-from typing import Any, TypeVar
+from typing import Any
 
 from celery._state import get_current_worker_task
 from celery.exceptions import SoftTimeLimitExceeded
@@ -32,8 +32,7 @@ from .._errors import AuthError, FastQueueError, NotFoundError
 from .._net._calls import log
 from . import _cluster, _requeue, _stall
 
-T = TypeVar("T")
-Send = Callable[[dict[str, Any]], T]  # gets the fields to add to its messages
+type Send[T] = Callable[[dict[str, Any]], T]  # gets the fields to add to its messages
 
 STALL_SECONDS = 20
 SHARED_STALL_SECONDS = 3600
@@ -107,7 +106,7 @@ def _is_sent_by_beat() -> bool:
     return any(module == "celery.beat" for module, _ in _callers())
 
 
-def _send_continuing(send: Send[T], *queues: str) -> T:
+def _send_continuing[T](send: Send[T], *queues: str) -> T:
     """Names the first of the queues from which this process may receive."""
     for queue in dict.fromkeys(filter(None, queues)):
         try:
@@ -171,7 +170,7 @@ def _should_overflow(queue: Queue[str, str], wait: _Wait) -> bool:
     return _allows_overflow(quota) and (has_begun or not quota.get("max_bytes") or wait.is_deadlocked())
 
 
-def _send_or_overflow(send: Send[T], target: Queue[str, str], task_queue: str, wait: _Wait) -> T:
+def _send_or_overflow[T](send: Send[T], target: Queue[str, str], task_queue: str, wait: _Wait) -> T:
     name = target.name
     try:
         return _send_continuing(send, task_queue, name)
@@ -200,7 +199,7 @@ def _should_requeue(target: str, error: FastQueueError, wait: _Wait) -> bool:
     return _requeue.is_stopping() or (waits_for_own_queue and wait.is_deadlocked())
 
 
-def send_now(target: Queue[str, str], send: Send[T]) -> T:
+def send_now[T](target: Queue[str, str], send: Send[T]) -> T:
     """Uses the room of workers if necessary, but does not wait."""
     try:
         return send({})
@@ -210,7 +209,7 @@ def send_now(target: Queue[str, str], send: Send[T]) -> T:
     return _send_continuing(send, target.name)
 
 
-def send_or_wait(
+def send_or_wait[T](
     target: Queue[str, str],
     send: Send[T],
     applies: Callable[[FastQueueError], bool] = lambda _: True,
@@ -238,7 +237,7 @@ def _blocks_dispatch() -> bool:
     return threading.current_thread() is threading.main_thread() and not get_current_worker_task()
 
 
-def _wait_for_room(target: Queue[str, str], send: Send[T], task_queue: str) -> T:
+def _wait_for_room[T](target: Queue[str, str], send: Send[T], task_queue: str) -> T:
     pause, logged, wait = _FIRST_PAUSE, -math.inf, _Wait(target)
     while True:
         try:

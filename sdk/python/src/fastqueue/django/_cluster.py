@@ -3,15 +3,13 @@
 from collections.abc import Callable, Mapping, Sequence
 from datetime import timedelta
 from functools import cache
-from typing import Any, TypeVar
+from typing import Any
 
 from .._client import Client, Queue
 from .._errors import AuthError, NotFoundError, invalid
 from .._message import seconds
 from .._queue_settings import QueueSettings
 from .._settings import ClientOptions, check_names
-
-T = TypeVar("T")
 
 KEY_SECONDS = 7 * 86400  # the longest deduplication window
 CRASHES = 2  # attempts in addition to max_attempts, for tasks whose worker has died
@@ -53,7 +51,7 @@ class Cluster:
     def queue(self, name: str) -> Queue[Any, Any]:
         return self._client.queue(f"{self._prefix}{name}")
 
-    def creating(self, queue: Queue[Any, Any], call: Callable[[], T]) -> T:
+    def creating[T](self, queue: Queue[Any, Any], call: Callable[[], T]) -> T:
         """Makes a call, and creates its queue only if that is missing. So existing queues do not need the right manage."""
         try:
             return call()

@@ -25,11 +25,11 @@ class ResultId(NamedTuple):
     message: str = ""
 
     @staticmethod
-    def new(queue: str) -> "ResultId":
+    def new(queue: str) -> ResultId:
         return ResultId(queue, os.urandom(10).hex())
 
     @staticmethod
-    def parse(text: object) -> "ResultId":
+    def parse(text: object) -> ResultId:
         if not (match := re.fullmatch(r"([A-Za-z0-9_.-]+):([0-9a-f]{20})(?::([1-9a-f][0-9a-f-]{0,16}))?", str(text))):
             raise TaskResultDoesNotExist(f"{text!r} is not a result ID of FastQueue.")
         return ResultId(*match.groups(""))
