@@ -31,7 +31,7 @@ else
 fi
 pip install --no-compile --requirement "$here/requirements.txt" --editable "$tree/sdk/python"
 
-[[ $1 != worker ]] || pip install --no-compile django==5.2.20
+[[ $1 != worker ]] || pip install --no-compile django==6.1.4
 if [[ $1 == tests ]]; then
   pip install --no-compile pytest==9.1.1 pytest-rerunfailures==16.7 pytest-timeout==2.4.0 pytest-order==1.5.0 pytest-subtests==0.15.0 pydantic
   pip download --no-deps --no-binary celery --dest "$folder" "$(grep '^celery==' "$here/requirements.txt")"
