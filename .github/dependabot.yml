@@ -16,7 +16,6 @@ updates:
       - /scripts/compare/libraries
       - /scripts/site
       - /sdk/python
-      - /sdk/python/django_tests
       - /sdk/python/framework_tests
       - /systemtest/libraries/testdata
       - /systemtest/libraries/testdata/celery_shop

@@ -42,9 +42,9 @@ quick_steps=("${static_steps[@]}" test system race java python typescript)
 slow_steps=(alone java_heap race_slow contract compatibility system_slow libraries java_slow deploy
   kubernetes sdk release spring console site relay django frameworks manual seeded_bugs model)
 # These run only at night or by name: airflow installs some 150 packages, fuzzing has no seed,
-# macos compiles everything again, node_versions and python_versions repeat the tests of a library,
+# macos compiles everything again, node_versions repeats the tests of a library,
 # soak takes 45 minutes, and seeded_breaks builds a program for each of its patches.
-nightly_steps=(airflow fuzz macos node_versions python_versions soak seeded_breaks)
+nightly_steps=(airflow fuzz macos node_versions soak seeded_breaks)
 
 # These steps keep all CPUs busy, and their nodes have real timeouts. So they run first and in turn,
 # and only the static steps run at the same time, with a low priority. soak is here because it

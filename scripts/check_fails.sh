@@ -221,10 +221,6 @@ mistake_node_versions() {
   mistake_typescript:test
   sed -i 's/expect(1).toBe(2)/expect(process.version).toMatch("v20.")/' sdk/typescript/test/mistake.test.mjs
 }
-# Only the newest Python evaluates annotations in a signature.
-cases+=(python_versions)
-expected[python_versions]='FAILED .*test_hints_can_name'
-mistake_python_versions() { sed -i 's/, \*\*_LAZY)/)/' sdk/python/src/fastqueue/_hints.py; }
 # The known inputs pass, so only a search finds the mistake.
 mistake_fuzz() {
   delete_tests

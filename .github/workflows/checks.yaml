@@ -21,7 +21,7 @@ jobs:
       - uses: actions/setup-node@v6
         with: {node-version: 20} # the oldest one that the library supports
       - uses: actions/setup-python@v6
-        with: {python-version: '3.11'} # likewise
+        with: {python-version: '3.15'}
       - uses: actions/setup-java@v5
         with: {distribution: temurin, java-version: 17, cache: maven} # likewise
       - run: .ci/run
@@ -64,10 +64,9 @@ jobs:
         with: {go-version: 1.27.x, check-latest: true}
       - uses: actions/setup-node@v6
         with: {node-version: lts/*}
-      - if: matrix.step == 'airflow'
-        uses: actions/setup-python@v6
-        with: {python-version: '3.11'} # the version for which Airflow's dependencies are pinned
-      - uses: mamba-org/setup-micromamba@v3 # for the S3 server of the tests, and the steps node_versions and python_versions
+      - uses: actions/setup-python@v6
+        with: {python-version: '3.15'}
+      - uses: mamba-org/setup-micromamba@v3 # for the S3 server of the tests, and the step node_versions
       # Some tests mount file systems and create network namespaces, which needs root.
       - run: |
           sudo git config --system --add safe.directory "$PWD"

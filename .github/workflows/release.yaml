@@ -19,7 +19,7 @@ jobs:
       - uses: actions/setup-node@v6
         with: {node-version: 20}
       - uses: actions/setup-python@v6
-        with: {python-version: '3.11'}
+        with: {python-version: '3.15'}
       - uses: actions/setup-java@v5
         with: {distribution: temurin, java-version: 17}
       - uses: mamba-org/setup-micromamba@v3

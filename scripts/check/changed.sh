@@ -10,7 +10,6 @@ steps_of_path() {
   case $1 in
     *.md) steps_of_page "$1" ;;
 
-    sdk/python/django_tests/requirements.txt) echo django frameworks ;;
     sdk/python/django_tests/*) echo python django ;;
     sdk/python/framework_tests/*) echo python frameworks ;;
     sdk/python/tests/test_*) echo python ;;

@@ -304,7 +304,7 @@ func TestProgramsAreInstalledOnlyOnRequest(t *testing.T) {
 	r.replaceSteps(`step_sdk() { locked need javac:jdk mvn:maven; }`)
 	const check = "XDG_CACHE_HOME=$PWD/cache PATH=$PWD/bin check "
 	r.fails(check+"java", "missing: javac mvn", "CHECK_INSTALL=1")
-	r.fails(check+"django", "missing: Python 3.12", "CHECK_INSTALL=1")
+	r.fails(check+"django", "missing: python3", "CHECK_INSTALL=1")
 	r.ok("! grep -E 'sudo|apt-get|micromamba' calls")
 	r.ok("CHECK_INSTALL=1 " + check + "sdk && grep 'apt-get install.* jdk maven' calls")
 }

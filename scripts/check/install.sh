@@ -96,8 +96,8 @@ need_postgresql() {
 
 need_python() {
   need python3
-  python3 -c 'import sys; sys.exit(sys.version_info < (3, 11))' ||
-    { echo "$(python3 --version) is too old: install version 3.11 or newer" >&2; return 1; }
+  python3 -c 'import sys; sys.exit(sys.version_info < (3, 15))' ||
+    { echo "$(python3 --version) is too old: install version 3.15 or newer from https://www.python.org" >&2; return 1; }
   python3 -c 'import ensurepip' 2>/dev/null || need python3-venv
 }
 
@@ -120,25 +120,6 @@ need_libraries() {
   sdk/python/check.sh install
   sdk/typescript/check.sh install
   sdk/java/check.sh install
-}
-
-# Prints a Python for Django 6. Debian 12 has none, so it can come from conda-forge.
-python_for_django() {
-  local python prefix=${XDG_CACHE_HOME:-$HOME/.cache}/fastqueue/python3.12
-  for python in python3 python3.12 python3.13 python3.14 "$prefix/bin/python"; do
-    if "$python" -c 'import ensurepip, sys; sys.exit(sys.version_info < (3, 12))' 2>/dev/null; then
-      echo "$python"
-      return 0
-    fi
-  done
-  from_conda 'Python 3.12 or newer' "$prefix" python=3.12 && echo "$prefix/bin/python"
-}
-
-# Prints a Python of one version, such as 3.15, from conda-forge.
-python_of_version() {
-  local prefix=${XDG_CACHE_HOME:-$HOME/.cache}/fastqueue/python$1
-  [[ -x $prefix/bin/python ]] || from_conda "Python $1" "$prefix" "python=$1" || return
-  echo "$prefix/bin/python"
 }
 
 # Prints the folder of a Node.js of one major version, such as 26, from conda-forge.

@@ -19,35 +19,19 @@ step_python() {
 warm_python() { sdk/python/check.sh install && cd sdk/python && .venv/bin/mypy; }
 warm_typescript() { sdk/typescript/check.sh install; }
 
-# Runs a folder of tests with its own requirements. The library is installed as users install it.
+# Usage: test_installed_python FOLDER [ARGUMENT OF PIP...]
+# Runs a folder of tests. The library is installed as users install it.
 test_installed_python() {
-  local folder=sdk/python/$1 python venv
-  python=$(locked python_for_django)
+  local venv
+  locked need_python
   venv=$(mktemp -d)
   # shellcheck disable=SC2064 # the variable is local
   trap "rm -rf '$venv'" EXIT # of the subshell of this step
-  "$python" -m venv "$venv"
-  grep -v '^django==' sdk/python/requirements-dev.txt >"$venv/constraints" # the quick tests have Django 5
-  "$venv/bin/pip" install --quiet --disable-pip-version-check --constraint "$venv/constraints" \
-    --requirement "$folder/requirements.txt" './sdk/python[django]' pytest
+  python3 -m venv "$venv"
+  "$venv/bin/pip" install --quiet --disable-pip-version-check --constraint sdk/python/requirements-dev.txt \
+    './sdk/python[django]' pytest "${@:2}"
   go run -exec 'cp -f' ./cmd/fastqueue "$venv/bin/fastqueue"
-  PATH=$venv/bin:$PATH pytest --quiet "$folder"
-}
-
-# Runs the library's tests on the oldest and the newest Python that it supports.
-step_python_versions() {
-  local version python venv
-  locked need openssl
-  venv=$(mktemp -d)
-  # shellcheck disable=SC2064 # the variable is local
-  trap "rm -rf '$venv'" EXIT # of the subshell of this step
-  for version in 3.11 3.15; do
-    python=$(locked python_of_version "$version")
-    "$python" -m venv --clear "$venv"
-    "$venv/bin/pip" install --quiet --disable-pip-version-check --requirement sdk/python/requirements-dev.txt --editable sdk/python
-    go run -exec 'cp -f' ./cmd/fastqueue "$venv/bin/fastqueue"
-    (cd sdk/python && PATH=$venv/bin:$PATH pytest --quiet --numprocesses 3 --dist loadfile) || return
-  done
+  PATH=$venv/bin:$PATH pytest --quiet "sdk/python/$1"
 }
 
 # Runs the project of docs/django.md with three nodes.
@@ -56,7 +40,7 @@ step_django() { test_installed_python django_tests; }
 # Runs the projects of docs/app-django.md and docs/app-fastapi.md, and restarts their PostgreSQL.
 step_frameworks() {
   locked need_postgresql
-  test_installed_python framework_tests
+  test_installed_python framework_tests --requirement sdk/python/framework_tests/requirements.txt
 }
 
 step_typescript() {

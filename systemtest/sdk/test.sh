@@ -106,7 +106,7 @@ prints_the_order() { # runs an example
 run_client() {
   case $1 in
     python)
-      use_python boto3==1.43.11
+      use_python boto3==1.45.15
       prints_the_order python -c "$(example 'import boto3')"
       python systemtest/sdk/python/client.py
       ;;
