@@ -66,6 +66,7 @@ export async function steps(job: Job, tree: Tree, anything: ReturnType<typeof JS
     one.toFixed();
     if (!isFailure(one)) one.toFixed();
   }
+  (await job.call("inferred", typed, { image: "a" })).toFixed();
   const many = await job.callMany("many", typed, [{ data: { image: "a" }, priority: 1 }]);
   return [saved.below[0].at.toJSON(), date, await job.call("one", checked, { when: "2030-01-01" }), many];
 }

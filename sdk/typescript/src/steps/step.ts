@@ -102,7 +102,8 @@ export interface CallManyOptions<ReturnsErrors extends boolean = boolean, Undo =
 /** A Queue that takes Data and returns Out. */
 export interface ChildQueue<Data, Out> {
   readonly name: string;
-  send(data: Data): Promise<{ result(): Promise<Out> }>;
+  // With a Promise inside a Promise, TypeScript 7 can infer Out as unknown.
+  send(data: Data): PromiseLike<{ result(): Promise<Out> }>;
 }
 
 /**
