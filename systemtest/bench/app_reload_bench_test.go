@@ -48,14 +48,12 @@ func BenchmarkAppReload(b *testing.B) {
 		library, err := filepath.Abs("../../sdk/typescript")
 		must(b, err)
 		dir := b.TempDir()
-		// With a link, tsx would take the library for a part of the application.
+		// With a link, --watch would take the library for a part of the application.
 		installed := dir + "/node_modules/fastqueue"
 		must(b, os.CopyFS(installed+"/dist", os.DirFS(library+"/dist")))
 		must(b, os.Symlink(library+"/package.json", installed+"/package.json"))
 		must(b, os.Symlink(library+"/node_modules", installed+"/node_modules"))
-		must(b, os.Symlink(library+"/node_modules/tsx", dir+"/node_modules/tsx"))
-		measureReloads(b, dir+"/main.mts", reloadedTypeScript,
-			"node", "--watch", "--import", "tsx", "main.mts")
+		measureReloads(b, dir+"/main.mts", reloadedTypeScript, "node", "--watch", "main.mts")
 	})
 }
 

@@ -69,7 +69,7 @@ func TestSystemManualInTypeScript(t *testing.T) {
 		r.saveHandlers("ts", ".mts", typeScriptServices)
 		// The release has checked the types of its examples with its own library.
 		r.run(fmt.Sprintf("%s/.bin/tsc --noCheck %t --strict --skipLibCheck --module nodenext --lib es2023 "+
-			"--types node *.mts {guide,handlers,rollback}/*.mts", tools, !r.hasTodaysLibraries()))
+			"--rewriteRelativeImportExtensions --types node *.mts {guide,handlers,rollback}/*.mts", tools, !r.hasTodaysLibraries()))
 
 		r.prints("node first.mjs", "Hello, Ada!")
 		r.runSnippets(all, func(i int) string { return fmt.Sprintf("node snippet%d.mjs", i) })

@@ -153,7 +153,7 @@ func installFirstJobs(t *testing.T) []firstJob {
 
 	save("ts", npm, "first.mts")
 	run(t, npm, "npm", "init", "--yes")
-	run(t, npm, strings.Fields(strings.Replace(typed("npm install tsx git+file:///src/fastqueue"), "git+file:///src/fastqueue", gitURL(t), 1))...)
+	run(t, npm, strings.Fields(strings.Replace(typed("npm install git+file:///src/fastqueue"), "git+file:///src/fastqueue", gitURL(t), 1))...)
 	checkTypeScript(t, npm, "first.mts", "--typeRoots", application(t)+"/node_modules/@types", "--types", "node")
 
 	save("go", module, "first.go")
@@ -164,7 +164,7 @@ func installFirstJobs(t *testing.T) []firstJob {
 	return []firstJob{
 		{"Python from the wheel", wheel, typed("python first.py")},
 		{"Python from Git", git, typed("python first.py")},
-		{"TypeScript", npm, typed("npx tsx first.mts")},
+		{"TypeScript", npm, typed("node first.mts")},
 		{"Go", module, typed("go run first.go")},
 	}
 }

@@ -145,8 +145,8 @@ func TestSystemServerPackageForTypeScript(t *testing.T) {
 	n, began := newNewcomer(t), time.Now()
 	const test = "node --test first.test.mjs"
 	install := n.documented("npm install --save-dev")
-	n.run("echo {} >package.json\n" + install + "\n" + n.documented("npm install ./") + " tsx")
-	n.runFirstJob("node_modules/.bin/fastqueue", "ts", "node_modules/.bin/tsx", "first.mts")
+	n.run("echo {} >package.json\n" + install + "\n" + n.documented("npm install ./"))
+	n.runFirstJob("node_modules/.bin/fastqueue", "ts", "node", "first.mts")
 	n.run(test)
 	t.Logf("from the files to a first job and a test: %.1f s", time.Since(began).Seconds())
 

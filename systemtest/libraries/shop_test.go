@@ -41,7 +41,7 @@ func TestSystemShop(t *testing.T) {
 	must(t, os.CopyFS(dir, os.DirFS(filepath.Join(repository, "docs/examples/shop"))))
 	must(t, os.WriteFile(filepath.Join(dir, "ledger.txt"), nil, 0o644))
 	pipInstall(t, dir, released(t, wheelName), "pytest", "--constraint", filepath.Join(repository, "sdk/python/requirements-dev.txt"))
-	run(t, ".", "cp", "testdata/package.json", dir) // for tsx
+	run(t, dir, "npm", "init", "--yes")
 	npmInstall(t, dir)
 	run(t, dir, "env", "FASTQUEUE_URL=http://"+fixture.FreeAddress(t), "venv/bin/pytest") // without a node
 
@@ -57,7 +57,7 @@ func TestSystemShop(t *testing.T) {
 	}
 	c.useKey(t, "deploy", "manage shop.*")
 	finish(t, c.start(t, dir, python, "-m", "fastqueue", "sync", "shop:app"))
-	finish(t, c.start(t, dir, "node", "--import", "tsx", "warehouse.mts", "sync"))
+	finish(t, c.start(t, dir, "node", "warehouse.mts", "sync"))
 	c.useKey(t, "shop", "send shop.*", "receive shop.*")
 	fastqueue("queue", "update", "shop.remind", "--deduplication-window", "1s") // the cancel comes later
 
@@ -69,7 +69,7 @@ func TestSystemShop(t *testing.T) {
 	leader, err := c.WaitLeader(t.Context())
 	must(t, err)
 	c.killLeader(t, leader)
-	warehouse := c.start(t, dir, "node", "--import", "tsx", "warehouse.mts")
+	warehouse := c.start(t, dir, "node", "warehouse.mts")
 	c.restart(t, leader)
 	c.waitForShop(t)
 	want := strings.TrimSpace(codeIn(fixture.RepositoryFile(t, "docs/examples/shop/README.md"), "text")[0])

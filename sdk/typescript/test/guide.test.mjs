@@ -32,13 +32,21 @@ test("the examples have correct types and print what the guide shows", async (t)
   install(cwd);
   for (const { name, code } of examples) writeFileSync(join(cwd, `${name}.mts`), code);
   for (const name of ["types.mts", "app-types.mts"]) writeFileSync(join(cwd, name), readFileSync(join(root, "test", name)));
-  const compilerOptions = { strict: true, module: "nodenext", lib: ["es2023"], types: ["node"], skipLibCheck: true, outDir: "out" };
+  const compilerOptions = {
+    strict: true,
+    module: "nodenext",
+    lib: ["es2023"],
+    types: ["node"],
+    skipLibCheck: true,
+    noEmit: true,
+    allowImportingTsExtensions: true,
+  };
   writeFileSync(join(cwd, "tsconfig.json"), JSON.stringify({ compilerOptions }));
   await startProcess(t, [join(root, "node_modules/typescript/bin/tsc")], { cwd }).succeeds();
 
   const workers = [];
   const run = async ({ name, code, output }) => {
-    const file = `out/${name}.mjs`;
+    const file = `${name}.mts`;
     if (name.endsWith(".test")) return startProcess(t, ["node_modules/vitest/vitest.mjs", "run", file], { cwd }).succeeds();
     const program = startProcess(t, [file], { cwd });
     await program.prints(output);
@@ -54,8 +62,8 @@ test("the examples have correct types and print what the guide shows", async (t)
   await run(creator);
   await Promise.all(examples.filter((example) => example !== creator).map(run));
   await stopWorkers();
-  await startProcess(t, ["out/main.mjs", "sync", "--prune"], { cwd }).succeeds();
-  const typo = startProcess(t, ["out/main.mjs", "snyc"], { cwd });
+  await startProcess(t, ["main.mts", "sync", "--prune"], { cwd }).succeeds();
+  const typo = startProcess(t, ["main.mts", "snyc"], { cwd });
   t.expect(await typo.exit).toBe(1);
   t.expect(typo.stderr).toContain("unknown arguments: snyc");
 });
