@@ -26,7 +26,7 @@ import (
 )
 
 const (
-	axePackage = "axe-core@4.14.1"
+	axePackage = "axe-core@4.14.2"
 	patience   = 30 * time.Second
 	password   = nodes.AdminPassword // of all users
 )

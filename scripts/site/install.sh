@@ -17,7 +17,8 @@ if [[ ! -e $tools/installed ]]; then
   "$tools/bin/pip" check # fails if a dependency has no pin
   mkdir "$tools/npm"
   grep '^[^#]' npm-packages.txt | (cd "$tools/npm" && xargs npm pack --loglevel error >/dev/null)
-  npm install --prefix "$tools" --ignore-scripts --no-audit --no-fund --loglevel error "$tools"/npm/typedoc-*.tgz typescript@5.9.3
+  # TypeDoc cannot use TypeScript 7 yet.
+  npm install --prefix "$tools" --ignore-scripts --no-audit --no-fund --loglevel error "$tools"/npm/typedoc-*.tgz typescript@6.0.3
   touch "$tools/installed"
 fi >&2
 echo "$tools"

@@ -27,7 +27,7 @@ exec 9<&-
 
 biome ci --error-on-warnings .
 # The declarations must be complete without the parts that are marked @internal.
-tsc --noEmit --strict --skipDefaultLibCheck --module nodenext --lib es2023,webworker --typeRoots none dist/index.d.ts dist/testing.d.ts
+tsc --ignoreConfig --noEmit --strict --skipDefaultLibCheck --module nodenext --lib es2023,webworker --typeRoots none dist/index.d.ts dist/testing.d.ts
 bin=$(mktemp -d)
 trap 'rm -rf "$bin"' EXIT
 # Unlike "go build", "go run" caches the linked program.

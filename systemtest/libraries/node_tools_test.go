@@ -14,6 +14,6 @@ func TestSystemJestWithPackageFromGit(t *testing.T) {
 	dir := t.TempDir()
 	run(t, ".", "cp", "testdata/jest.test.cjs", dir)
 	run(t, dir, "npm", "init", "--yes")
-	run(t, dir, "npm", "install", "--no-audit", "--no-fund", "jest@30.2.0", gitURL(t))
+	run(t, dir, "npm", "install", "--no-audit", "--no-fund", "jest@30.5.2", gitURL(t))
 	run(t, dir, "env", "PROGRAM="+harness.Program(t), "node_modules/.bin/jest", "--no-watchman", "--cacheDirectory", t.TempDir())
 }

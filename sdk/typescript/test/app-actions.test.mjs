@@ -3,13 +3,13 @@
 import { execFile } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { promisify } from "node:util";
-import { test as concurrent, inject, vi } from "vitest";
+import { inject, vi } from "vitest";
 import { App } from "../dist/index.js";
 import { bindApps, recording } from "../dist/testing.js";
 import { newApp } from "./app-helpers.mjs";
 import { newClient } from "./helpers.mjs";
+import { sequential as test } from "./sequential.mjs";
 
-const test = concurrent.sequential;
 const order = new App("a").remote("order", { key: String, ifExists: "once" });
 
 function rowsOf(query) {

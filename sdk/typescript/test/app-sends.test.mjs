@@ -1,12 +1,12 @@
 // Sends without a node. A recording covers the process, so these tests run in turn.
 
-import { test as concurrent, vi } from "vitest";
+import { vi } from "vitest";
 import { z } from "zod";
 import { App } from "../dist/index.js";
 import { recording } from "../dist/testing.js";
 import { Doc, doc } from "./app-helpers.mjs";
+import { sequential as test } from "./sequential.mjs";
 
-const test = concurrent.sequential;
 const app = new App("a");
 const index = app.remote("index", { payload: Doc, key: ({ id }) => id, group: ({ customer }) => customer, debounce: 5 });
 const paid = app.topic("paid");

@@ -126,7 +126,7 @@ async function overtakenJob(t, ending) {
   const job = await queue.send(file);
   const pid = await until(async () => (await job.status()).progress);
   const blockUntilExit = (id) => {
-    for (const end = Date.now() + 60_000; isRunning(id) && Date.now() < end; );
+    for (const end = Date.now() + 60_000; isRunning(id) && Date.now() < end;);
   };
   // Node.js handles the output of this process, and then collects all processes that have ended, without another poll.
   const other = spawn("echo");
@@ -238,9 +238,9 @@ test("a TypeScript module runs under the loader of the worker, and exports its s
   t.expect(worker.stdout).toContain(`process ${queue.name}`);
 });
 
-test.sequential("a child gets loaders and limits, but no port and no program", (t) => {
+test("a child gets loaders and limits, but no port and no program", { concurrent: false }, (t) => {
   const { execArgv } = process;
-  const kept = ["--import", "tsx", "--expose-gc", "--experimental-strip-types"];
+  const kept = ["--import", "tsx", "--expose-gc", "--enable-source-maps"];
   process.execArgv = ["--inspect=9229", "--inspect-port", "1", ...kept, "--watch", "--input-type=module", "-e", "work()"];
   const flags = flagsOfChild();
   process.execArgv = execArgv;

@@ -4,7 +4,7 @@ import { z } from "zod";
 import { App } from "../dist/index.js";
 import { run, runBatch, startNode } from "../dist/testing.js";
 import { appWith, cron, Doc, doc, nothing } from "./app-helpers.mjs";
-import { collect, failure, forward, listen, newClient, newQueue } from "./helpers.mjs";
+import { failure, forward, listen, newClient, newQueue } from "./helpers.mjs";
 import timesOf from "./modules/planned.mjs";
 
 test("a schedule is created, replaced, listed and deleted", async ({ expect }) => {
@@ -14,25 +14,25 @@ test("a schedule is created, replaced, listed and deleted", async ({ expect }) =
   await digest.scheduleFor(id, "0 9 1 1 *", doc);
   await digest.scheduleFor(id, cron, { ...doc, id: 2 }, { timeZone: "Asia/Tokyo" });
   await digest.scheduleFor(17, cron, doc, { group: "other" });
-  const [first, ...others] = await collect(digest.schedules({ group: "acme" }));
+  const [first, ...others] = await Array.fromAsync(digest.schedules({ group: "acme" }));
   const next = expect.any(Date);
   expect([first, others]).toEqual([{ id, cron, timeZone: "Asia/Tokyo", data: { ...doc, id: 2 }, group: "acme", next }, []]);
   expect(first.next.toISOString()).toContain("-12-31T17:00:00");
-  expect(await collect(digest.schedules({ id: 17 }))).toMatchObject([{ id: "17", timeZone: "UTC" }]);
+  expect(await Array.fromAsync(digest.schedules({ id: 17 }))).toMatchObject([{ id: "17", timeZone: "UTC" }]);
   expect((await digest.queue.details()).schedules).toBe(2);
   expect((await failure(digest.scheduleFor("third", cron, doc))).message).toMatch(/limit_reached.*max_schedules/);
 
   const remote = appWith().remote(digest.name);
   expect([await remote.unscheduleFor(id), await remote.unscheduleFor(id)]).toEqual([true, false]);
-  expect(await collect(remote.schedules())).toMatchObject([{ id: "17" }]);
+  expect(await Array.fromAsync(remote.schedules())).toMatchObject([{ id: "17" }]);
 });
 
 test("a job type has no schedules before its queue exists, and needs no payload", async ({ expect }) => {
   const digest = appWith().job("digest", { maxSchedules: 1, payload: z.null() }, nothing);
-  expect(await collect(digest.schedules())).toEqual([]);
-  expect((await failure(collect(appWith().remote(digest.name).schedules()))).code).toBe("queue_not_found");
+  expect(await Array.fromAsync(digest.schedules())).toEqual([]);
+  expect((await failure(Array.fromAsync(appWith().remote(digest.name).schedules()))).code).toBe("queue_not_found");
   await digest.scheduleFor("a", cron, undefined); // as in a send
-  expect(await collect(digest.schedules())).toMatchObject([{ id: "a", data: null }]);
+  expect(await Array.fromAsync(digest.schedules())).toMatchObject([{ id: "a", data: null }]);
 });
 
 test("a key needs ifExists, even if the job type has its own cron", async ({ expect }) => {
@@ -45,12 +45,12 @@ test("a plain queue lists all pages, and payloads keep their types", async ({ ex
   const since = new Date(0);
   const ids = Array.from({ length: 1100 }, (_, i) => String(1000 + i));
   await Promise.all(ids.map((id) => queue.scheduleFor(id, cron, { since })));
-  const all = await collect(queue.schedules());
+  const all = await Array.fromAsync(queue.schedules());
   expect(all.map(({ id }) => id)).toEqual(ids);
   expect(all[0].data).toEqual({ since });
   const text = await newQueue({ maxSchedules: 1 }, { text: true });
   await text.scheduleFor("a", cron, "12");
-  expect(await collect(text.schedules())).toMatchObject([{ data: "12" }]);
+  expect(await Array.fromAsync(text.schedules())).toMatchObject([{ data: "12" }]);
 });
 
 test("a bad schedule is refused, and leaves the old one", async ({ expect }) => {
@@ -74,7 +74,7 @@ test("a bad schedule is refused, and leaves the old one", async ({ expect }) => 
   ]) {
     expect((await failure(call())).name, String(call)).toBe("InvalidError");
   }
-  expect(await collect(digest.schedules())).toMatchObject([{ id: "a", data: "old" }]);
+  expect(await Array.fromAsync(digest.schedules())).toMatchObject([{ id: "a", data: "old" }]);
 });
 
 test("a deletion whose response is lost still reports that the schedule existed", async (t) => {
@@ -102,7 +102,7 @@ test("handlers, child processes and batches get the planned time", async (t) => 
   // Both customers' jobs must run, although the job type's own cron allows only one at a time.
   for (const id of ["a", "b"]) await ordinary.scheduleFor(id, daily, null, { timeZone: "Asia/Tokyo" });
   for (const type of types) await type.scheduleFor("a", daily, null, { timeZone: "Asia/Tokyo" });
-  const [{ next }] = await collect(ordinary.schedules());
+  const [{ next }] = await Array.fromAsync(ordinary.schedules());
   const unplanned = await types[0].send();
   const stop = new AbortController();
   const working = app.work({ signal: stop.signal, logger: { warn() {} } });
@@ -111,10 +111,10 @@ test("handlers, child processes and batches get the planned time", async (t) => 
   await working;
 
   const local = `${new Date(next.getTime() + 9 * 3_600_000).toISOString().slice(0, 19)}+09:00`;
-  const jobs = (await collect(node.client.jobs())).filter(({ id }) => id !== unplanned.id);
+  const jobs = (await Array.fromAsync(node.client.jobs())).filter(({ id }) => id !== unplanned.id);
   t.expect(jobs.map(({ result }) => result)).toEqual(Array(types.length + 3).fill([next.getTime(), local]));
   t.expect(await unplanned.result()).toEqual([null, null]);
-  t.expect(await collect(types[0].schedules())).toMatchObject([{ last: next, error: undefined }]);
+  t.expect(await Array.fromAsync(types[0].schedules())).toMatchObject([{ last: next, error: undefined }]);
 });
 
 test("a unit test sets the planned time", async ({ expect }) => {

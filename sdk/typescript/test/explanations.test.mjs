@@ -1,8 +1,9 @@
 // An editor shows the comments of the declarations on hover, so each public option needs one.
 
 import { readFileSync } from "node:fs";
-import { join } from "node:path";
-import ts from "typescript";
+import { basename, join } from "node:path";
+import * as ts from "typescript/ast";
+import { API } from "typescript/sync";
 import { test } from "vitest";
 import { root, startProcess } from "./helpers.mjs";
 
@@ -10,22 +11,26 @@ import { root, startProcess } from "./helpers.mjs";
 function optionsIn(node) {
   const { parent } = node;
   const isNamed = ts.isInterfaceDeclaration(node) && /(Options|.Settings)$/.test(node.name.text);
-  const isArgument = ts.isTypeLiteralNode(node) && ts.findAncestor(parent, ts.isParameter) && ts.findAncestor(parent, ts.isClassLike);
+  const isArgument =
+    ts.isTypeLiteralNode(node) && ts.findAncestor(parent, ts.isParameterDeclaration) && ts.findAncestor(parent, ts.isClassLikeDeclaration);
   const options = isNamed || isArgument ? [...node.members] : [];
-  ts.forEachChild(node, (child) => void options.push(...optionsIn(child)));
+  node.forEachChild((child) => void options.push(...optionsIn(child)));
   return options;
 }
 
-test("each option has a meaning and a default in the declarations", ({ expect }) => {
+test("each option has a meaning and a default in the declarations", ({ expect, onTestFinished }) => {
+  const compiler = new API();
+  onTestFinished(() => compiler.close());
   const read = (name) => readFileSync(join(root, "dist", name), "utf8");
   const publicFiles = new Set(["testing", ...[...read("index.d.ts").matchAll(/from "\.\/(.+)\.js"/g)].map(([, name]) => name)]);
   const options = [...publicFiles].flatMap((name) =>
-    optionsIn(ts.createSourceFile(name, read(`${name}.d.ts`), ts.ScriptTarget.Latest, true)),
+    optionsIn(compiler.createSourceFile(`/${name}.d.ts`, read(`${name}.d.ts`)).sourceFile),
   );
-  const nameOf = (option) => `${option.getSourceFile().fileName}: ${option.name.text}`;
+  const nameOf = (option) => `${basename(option.getSourceFile().fileName, ".d.ts")}: ${option.name.text}`;
   expect(options.map(nameOf)).toEqual(expect.arrayContaining(["queue-settings: fifo", "queue: existOk", "testing: program"]));
 
-  const isExplained = (option) => (option.questionToken ? /\.\s+Default: / : /\w/).test(option.jsDoc?.[0].comment ?? "");
+  const commentOf = (option) => ts.getTextOfJSDocComment(option.jsDoc?.[0]?.comment) ?? "";
+  const isExplained = (option) => (option.postfixToken ? /\.\s+Default: / : /\w/).test(commentOf(option));
   expect(options.filter((option) => !isExplained(option)).map(nameOf)).toEqual([]);
 });
 

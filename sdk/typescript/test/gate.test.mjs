@@ -1,7 +1,8 @@
 // The gate in virtual time, with three busy slots and leases of 30 seconds.
 
-import { test, vi } from "vitest";
+import { vi } from "vitest";
 import { Gate } from "../src/engine/gate.ts";
+import { sequential as test } from "./sequential.mjs";
 
 // The library's clock ignores fake timers. Vitest can replace it only in the source.
 vi.mock("../src/clock.ts", () => ({
@@ -10,7 +11,7 @@ vi.mock("../src/clock.ts", () => ({
   clearInterval: (timer) => clearInterval(timer),
 }));
 
-test.sequential.for([
+test.for([
   { jobMs: 1e9, lone: 1000, totalMs: 200_000, runs: 0 },
   { jobMs: 60_000, lone: 1, totalMs: 3_600_000, runs: 1 },
   { jobMs: 1000, lone: 20, totalMs: 3_600_000, runs: 20 },

@@ -27,13 +27,6 @@ export async function failure(promise) {
   return reason;
 }
 
-/** Node.js 20 has no Array.fromAsync. */
-export async function collect(items) {
-  const all = [];
-  for await (const item of items) all.push(item);
-  return all;
-}
-
 /** Runs a worker until stop or the end of the test. */
 export function startWorker(t, queue, handler, options) {
   const controller = new AbortController();

@@ -1,6 +1,7 @@
-import { test, vi } from "vitest";
+import { vi } from "vitest";
 import { State } from "../dist/engine/protocol.js";
 import { Leases } from "../dist/engine/thread/leases.js";
+import { sequential as test } from "./sequential.mjs";
 
 /** Holds one job with a lease of 30 seconds, in virtual time. */
 function hold(t, state, timeLimitMs = Infinity, longRunMs = undefined) {
@@ -22,7 +23,7 @@ function hold(t, state, timeLimitMs = Infinity, longRunMs = undefined) {
   return { leases, writes, written, notices, logs, pass };
 }
 
-test.sequential("a long run gets one warning", (t) => {
+test("a long run gets one warning", (t) => {
   const { logs, pass } = hold(t, State.begun, Infinity, 6000);
   pass(5000);
   t.expect(logs).toEqual([]);
@@ -31,7 +32,7 @@ test.sequential("a long run gets one warning", (t) => {
   t.expect(logs).toEqual([t.expect.stringContaining("give it a timeLimit")]);
 });
 
-test.sequential("a last attempt without a confirmation returns unused", (t) => {
+test("a last attempt without a confirmation returns unused", (t) => {
   const { leases, writes, written, notices } = hold(t, State.reserved);
   leases.confirm(1);
   writes[0].done({ code: "no_leader", status: 503, detail: "No leader." });
@@ -39,7 +40,7 @@ test.sequential("a last attempt without a confirmation returns unused", (t) => {
   t.expect(notices).toEqual(["release"]);
 });
 
-test.sequential.for([
+test.for([
   ["worker_stopping", Infinity, "ReturnMessage"],
   ["time_limit", 1, "time_limit"],
 ])("a job that ignores %s loses its slot, and its late success does not count", ([cause, limitMs, write], t) => {
@@ -53,7 +54,7 @@ test.sequential.for([
   t.expect(written()).toEqual([write]);
 });
 
-test.sequential("a job without a renewal is told before its lease expires, and can still succeed", (t) => {
+test("a job without a renewal is told before its lease expires, and can still succeed", (t) => {
   const { leases, written, notices, pass } = hold(t, State.begun);
   pass(15_000);
   pass(14_900);
@@ -64,14 +65,14 @@ test.sequential("a job without a renewal is told before its lease expires, and c
   t.expect(written()).toEqual(["RenewLease", "DeleteMessage"]);
 });
 
-test.sequential("a rejected delete is logged, and holds up no stop", (t) => {
+test("a rejected delete is logged, and holds up no stop", (t) => {
   const { leases, writes, logs } = hold(t, State.done);
   writes[0].done({ code: "forbidden", status: 403, detail: "No right." });
   t.expect(logs.join()).toContain("job m was not deleted");
   t.expect(leases.unsettled).toBe(0);
 });
 
-test.sequential("a delete is repeated with Overflow until the follow-up job fits", (t) => {
+test("a delete is repeated with Overflow until the follow-up job fits", (t) => {
   const { leases, writes, notices, pass } = hold(t, State.begun);
   const full = { code: "queue_full", status: 409, detail: "Full." };
   leases.end(1, { action: "DeleteMessage", fields: { Send: [{ Queue: "next" }] } }, true);
@@ -83,7 +84,7 @@ test.sequential("a delete is repeated with Overflow until the follow-up job fits
   t.expect([notices, leases.inUse, leases.parked, leases.unsettled]).toEqual([["parked", "release"], 0, 0, 0]);
 });
 
-test.sequential("the time limit does not count the overlapping timeouts of steps", (t) => {
+test("the time limit does not count the overlapping timeouts of steps", (t) => {
   const { leases, notices, pass } = hold(t, State.begun, 1000);
   pass(600);
   leases.pauseLimit({ id: 1, key: "hangs", ms: 5000 });
@@ -96,7 +97,7 @@ test.sequential("the time limit does not count the overlapping timeouts of steps
   t.expect(notices).toEqual(["time_limit"]);
 });
 
-test.sequential.for(["queue_full", "queue_not_found"])("a save does not wait for ever after %s", (code, t) => {
+test.for(["queue_full", "queue_not_found"])("a save does not wait for ever after %s", (code, t) => {
   const { leases, writes, pass } = hold(t, State.begun);
   const results = [];
   const fields = { Step: { Name: "ask" }, Send: [{ Queue: "mails" }] };

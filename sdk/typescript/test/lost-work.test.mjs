@@ -1,13 +1,13 @@
 // Work that a job would lose or repeat without a notice. These tests change the environment or the console, so they run in turn.
 
-import { afterEach, beforeEach, test as concurrent, vi } from "vitest";
+import { afterEach, beforeEach, vi } from "vitest";
 import { z } from "zod";
 import { run } from "../dist/testing.js";
 import { appWith, nothing } from "./app-helpers.mjs";
 import { deliver } from "./deliver.mjs";
 import { client } from "./helpers.mjs";
+import { sequential as test } from "./sequential.mjs";
 
-const test = concurrent.sequential;
 beforeEach(() => void vi.spyOn(console, "warn").mockImplementation(nothing));
 afterEach(() => void vi.unstubAllEnvs().restoreAllMocks());
 

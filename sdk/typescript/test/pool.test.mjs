@@ -1,7 +1,8 @@
 // The credits of queues with shared slots, in virtual time.
 
-import { test, vi } from "vitest";
+import { vi } from "vitest";
 import { Pool } from "../dist/engine/thread/pool.js";
+import { sequential as test } from "./sequential.mjs";
 
 function share(t, slots, isOrdered, length = 3) {
   vi.useFakeTimers({ toFake: ["performance", "setTimeout"] });
@@ -21,7 +22,7 @@ function share(t, slots, isOrdered, length = 3) {
   return { queues, credits, deliver };
 }
 
-test.sequential.for([
+test.for([
   [false, [0, 0, 1]],
   [true, [1, 1, 0]],
 ])("a free slot goes to one busy queue at a time (ordered: %s)", async ([isOrdered, next], t) => {
@@ -35,31 +36,31 @@ test.sequential.for([
   t.expect((await credits(60)).slice(1)).toEqual(next.slice(1));
 });
 
-test.sequential("a queue with fast jobs does not starve the others", async (t) => {
+test("a queue with fast jobs does not starve the others", async (t) => {
   const { queues, credits } = share(t, 1, false);
   Object.assign(queues[0], { held: 500, room: -499, flow: 1000 });
   t.expect(await credits()).toEqual([-499, 1, 0]);
 });
 
-test.sequential.for([false, true])("200 empty queues are all asked within a few turns (ordered: %s)", async (isOrdered, t) => {
+test.for([false, true])("200 empty queues are all asked within a few turns (ordered: %s)", async (isOrdered, t) => {
   const { credits } = share(t, 1, isOrdered, 200);
   t.expect((await credits()).filter(Boolean)).toHaveLength(1);
   t.expect(await credits(isOrdered ? 350 : 250)).toEqual(Array(200).fill(1));
 });
 
-test.sequential("a few empty queues let no later queue overtake", async (t) => {
+test("a few empty queues let no later queue overtake", async (t) => {
   const { credits } = share(t, 1, true, 4);
   t.expect(await credits(110)).toEqual([1, 1, 1, 0]);
 });
 
-test.sequential("a queue that delivers less than its offer gives up its turn immediately", async (t) => {
+test("a queue that delivers less than its offer gives up its turn immediately", async (t) => {
   const { queues, credits, deliver } = share(t, 9, false);
   t.expect(await credits()).toEqual([3, 3, 3]);
   deliver(queues[0]);
   t.expect(await credits()).toEqual([0, 4, 4]);
 });
 
-test.sequential.for([
+test.for([
   [false, 40],
   [true, 2],
 ])("only queues that take turns fetch the jobs that can begin soon (ordered: %s)", async ([isOrdered, fetched], t) => {

@@ -1,12 +1,12 @@
 // Programs that are put right, or refused before their effect. These tests change the environment, so they run in turn.
 
-import { afterEach, test as concurrent, vi } from "vitest";
+import { afterEach, vi } from "vitest";
 import { App, Client, RetryAfter } from "../dist/index.js";
 import { run } from "../dist/testing.js";
 import { newApp, nothing, working } from "./app-helpers.mjs";
 import { newQueue, until } from "./helpers.mjs";
+import { sequential as test } from "./sequential.mjs";
 
-const test = concurrent.sequential;
 afterEach(() => void vi.unstubAllEnvs());
 
 test("a misspelled option of cancel is refused", async ({ expect }) => {

@@ -2,9 +2,9 @@ import { randomUUID } from "node:crypto";
 import { test } from "vitest";
 import { ErasureIncompleteError } from "../dist/index.js";
 import { appWith, cron, nodeWithKeys, nothing } from "./app-helpers.mjs";
-import { client, collect, failure, newClient, newQueue } from "./helpers.mjs";
+import { client, failure, newClient, newQueue } from "./helpers.mjs";
 
-const dataOf = async (jobs) => (await collect(jobs)).map((job) => job.data);
+const dataOf = async (jobs) => (await Array.fromAsync(jobs)).map((job) => job.data);
 
 test("a label finds the whole story of an order, in its order", async ({ expect }) => {
   const app = appWith({ labels: ["order"] });
@@ -15,7 +15,7 @@ test("a label finds the whole story of an order, in its order", async ({ expect 
   await pay.send("other", { attributes: { order: "2" } });
   await app.drain([pay]);
   expect((await mail.queue.details()).labels).toEqual(["order"]);
-  expect(await collect(client.jobs({ attributes: { order }, prefix }))).toMatchObject([
+  expect(await Array.fromAsync(client.jobs({ attributes: { order }, prefix }))).toMatchObject([
     { id: sent.id, queue: pay.name, state: "done", group: "c17", data: "first" },
     { queue: mail.name, state: "ready", data: "mail for first" },
   ]);

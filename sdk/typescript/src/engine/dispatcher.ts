@@ -303,7 +303,7 @@ export class Dispatcher {
     if (this.#heldResults.size > 0) {
       for (const [number, unsaved] of this.#heldResults) this.saved(number, unsaved);
     }
-    for (let i = 0; i < this.#confirmed.length; ) {
+    for (let i = 0; i < this.#confirmed.length;) {
       const offer = this.#confirmed[i] as Offer;
       if (!offer.runner.canBegin && this.#withSlot.has(offer.id)) {
         i++;

@@ -18,7 +18,7 @@ interface Watched {
 export async function untilEmpty(queues: Watched[], signal: AbortSignal): Promise<void> {
   const begun = () => queues.reduce((sum, { runner }) => sum + runner.begun, 0);
   const areEmpty = async () => (await Promise.all(queues.map((queue) => isEmpty(queue, signal)))).every(Boolean);
-  for (let pauseMs = shortestPauseMs; ; ) {
+  for (let pauseMs = shortestPauseMs; ;) {
     const before = begun();
     await sleep(pauseMs, { signal });
     const isIdle = () => begun() === before && queues.every(({ runner }) => runner.slotsInUse === 0);

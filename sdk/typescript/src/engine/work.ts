@@ -67,7 +67,7 @@ export const runningWorkers = new Map<Assignment[], WorkerOptions>();
 
 /** @internal */
 export function assign(parts: QueueParts, handler: unknown, options: HandlerOptions, worker: WorkerOptions): Assignment {
-  if (process.versions.bun) throw invalid("Workers need Node.js 20 or newer, so start this one with node. Bun can only send jobs.");
+  if (process.versions.bun) throw invalid("Workers need Node.js 26 or newer, so start this one with node. Bun can only send jobs.");
   return { ...parts, handler, plan: planOf(parts.queue, handler, options, worker) };
 }
 
@@ -227,7 +227,7 @@ class StreamThread {
       throw threadError(error as Error);
     }
     this.#thread.on("message", (notice: Notice) => this.#handle(notice));
-    this.#thread.on("error", (error) => {
+    this.#thread.on("error", (error: Error) => {
       for (const member of this.#members.values()) this.#finish(member, threadError(error));
     });
     process.on("exit", this.#onExit);

@@ -28,7 +28,7 @@ function isChangedNumber(token: string): boolean {
 /** Makes each changed number throw when it is read. Programs that ignore such a field still work. */
 export function guardNumbers(value: unknown, changed: Map<unknown, string>, fail: (text: string) => never): unknown {
   const top = { value };
-  for (const parts: object[] = [top]; parts.length > 0; ) {
+  for (const parts: object[] = [top]; parts.length > 0;) {
     const part = parts.pop() as object;
     for (const [key, member] of Object.entries(part)) {
       if (typeof member === "object" && member !== null) parts.push(member);

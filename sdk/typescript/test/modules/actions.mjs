@@ -34,7 +34,7 @@ const actions = {
   kill: () => process.kill(process.pid, "SIGKILL"),
   uncaught: () => new Promise(() => setTimeout(() => actions.missing())),
   hoard() {
-    for (const all = []; ; ) all.push(new Array(1e6).fill(0.5));
+    for (const all = []; ;) all.push(new Array(1e6).fill(0.5));
   },
   /** The second attempt returns the processes of the first one that still run. */
   hang(job) {
@@ -43,7 +43,7 @@ const actions = {
     if (job.data.file) appendFileSync(job.data.file, pids);
     job.progress("first");
     job.progress(pids);
-    if (job.data.isBusy) for (const end = Date.now() + 100_000; Date.now() < end; );
+    if (job.data.isBusy) for (const end = Date.now() + 100_000; Date.now() < end;);
     block();
   },
   async listen(job) {

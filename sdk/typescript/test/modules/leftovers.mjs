@@ -11,7 +11,7 @@ process.on("SIGTERM", () => process.exit());
 /** Opens files until none is left, and returns the last one. */
 function leak() {
   execSync(`prlimit --pid ${process.pid} --nofile=256`);
-  for (let last; ; ) {
+  for (let last; ;) {
     try {
       last = openSync("/dev/null");
     } catch {
