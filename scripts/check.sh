@@ -44,7 +44,7 @@ slow_steps=(alone java_heap race_slow contract compatibility system_slow librari
 # These run only at night or by name: airflow installs some 150 packages, fuzzing has no seed,
 # macos compiles everything again, node_versions repeats the tests of a library,
 # soak takes 45 minutes, and seeded_breaks builds a program for each of its patches.
-nightly_steps=(airflow fuzz macos node_versions soak seeded_breaks)
+nightly_steps=(airflow fuzz macos soak seeded_breaks)
 
 # These steps keep all CPUs busy, and their nodes have real timeouts. So they run first and in turn,
 # and only the static steps run at the same time, with a low priority. soak is here because it

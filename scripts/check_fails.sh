@@ -215,12 +215,6 @@ mistake_site() { mistake_links; }
 cases+=(airflow)
 expected[airflow]='No such transport: fastqueue'
 mistake_airflow() { sed -i '/^export CELERY_LOADER=/d' docs/celery.md; }
-cases+=(node_versions)
-expected[node_versions]='FAIL .*mistake'
-mistake_node_versions() {
-  mistake_typescript:test
-  sed -i 's/expect(1).toBe(2)/expect(process.version).toMatch("v20.")/' sdk/typescript/test/mistake.test.mjs
-}
 # The known inputs pass, so only a search finds the mistake.
 mistake_fuzz() {
   delete_tests

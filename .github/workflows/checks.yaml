@@ -19,7 +19,7 @@ jobs:
       - uses: actions/setup-go@v6
         with: {go-version: 1.27.x, check-latest: true}
       - uses: actions/setup-node@v6
-        with: {node-version: 20} # the oldest one that the library supports
+        with: {node-version: 26}
       - uses: actions/setup-python@v6
         with: {python-version: '3.15'}
       - uses: actions/setup-java@v5
@@ -63,7 +63,7 @@ jobs:
       - uses: actions/setup-go@v6
         with: {go-version: 1.27.x, check-latest: true}
       - uses: actions/setup-node@v6
-        with: {node-version: lts/*}
+        with: {node-version: 26}
       - uses: actions/setup-python@v6
         with: {python-version: '3.15'}
       - uses: mamba-org/setup-micromamba@v3 # for the S3 server of the tests, and the step node_versions

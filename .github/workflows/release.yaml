@@ -17,7 +17,7 @@ jobs:
       - uses: actions/setup-go@v6
         with: {go-version: 1.27.x, check-latest: true, cache: false}
       - uses: actions/setup-node@v6
-        with: {node-version: 20}
+        with: {node-version: 26}
       - uses: actions/setup-python@v6
         with: {python-version: '3.15'}
       - uses: actions/setup-java@v5

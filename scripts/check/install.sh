@@ -103,8 +103,8 @@ need_python() {
 
 need_node() {
   need node:nodejs npm
-  node -e 'process.exit(parseInt(process.versions.node) < 20 ? 1 : 0)' ||
-    { echo "Node.js $(node --version) is too old: install version 20 or newer from https://nodejs.org" >&2; return 1; }
+  node -e 'process.exit(parseInt(process.versions.node) < 26 ? 1 : 0)' ||
+    { echo "Node.js $(node --version) is too old: install version 26 or newer from https://nodejs.org" >&2; return 1; }
 }
 
 need_java() {
@@ -120,13 +120,6 @@ need_libraries() {
   sdk/python/check.sh install
   sdk/typescript/check.sh install
   sdk/java/check.sh install
-}
-
-# Prints the folder of a Node.js of one major version, such as 26, from conda-forge.
-node_of_version() {
-  local prefix=${XDG_CACHE_HOME:-$HOME/.cache}/fastqueue/node$1
-  [[ -x $prefix/bin/node ]] || from_conda "Node.js $1" "$prefix" "nodejs=$1" || return
-  echo "$prefix/bin"
 }
 
 need_chromium() { command -v google-chrome >/dev/null || need chromium; }

@@ -54,16 +54,6 @@ step_typescript() {
   tsc --project docs/examples
 }
 
-# Runs the library's tests on the oldest and the newest Node.js that it supports.
-step_node_versions() {
-  local version folder
-  locked need openssl
-  for version in 20 26; do
-    folder=$(locked node_of_version "$version")
-    PATH=$folder:$PATH sdk/typescript/check.sh || return
-  done
-}
-
 step_java() {
   locked need_java
   sdk/java/check.sh
