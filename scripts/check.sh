@@ -42,8 +42,8 @@ quick_steps=("${static_steps[@]}" test system race java python typescript)
 slow_steps=(alone java_heap race_slow contract compatibility system_slow libraries java_slow deploy
   kubernetes sdk release spring console site relay django frameworks manual seeded_bugs model)
 # These run only at night or by name: airflow installs some 150 packages, fuzzing has no seed,
-# macos compiles everything again, node_versions repeats the tests of a library,
-# soak takes 45 minutes, and seeded_breaks builds a program for each of its patches.
+# macos compiles everything again, soak takes 45 minutes,
+# and seeded_breaks builds a program for each of its patches.
 nightly_steps=(airflow fuzz macos soak seeded_breaks)
 
 # These steps keep all CPUs busy, and their nodes have real timeouts. So they run first and in turn,

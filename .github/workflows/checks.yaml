@@ -66,7 +66,7 @@ jobs:
         with: {node-version: 26}
       - uses: actions/setup-python@v6
         with: {python-version: '3.15'}
-      - uses: mamba-org/setup-micromamba@v3 # for the S3 server of the tests, and the step node_versions
+      - uses: mamba-org/setup-micromamba@v3 # for the S3 server of the tests
       # Some tests mount file systems and create network namespaces, which needs root.
       - run: |
           sudo git config --system --add safe.directory "$PWD"
