@@ -87,6 +87,23 @@ def test_queue_without_a_type_takes_that_of_the_hint(queue):
     assert job.result(0) == testing.run(handle, [Doc("a")]).result == "a"
 
 
+type DocJob = Job[Doc]
+type Work[Payload] = Job[Payload]
+
+
+@pytest.mark.parametrize("alias", [DocJob, Work[Doc]])
+def test_alias_of_a_job_gives_the_type_of_the_payload(alias):
+    def one(job: alias):
+        return job.data.name
+
+    def many(jobs: list[alias]):
+        return [job.data.name for job in jobs]
+
+    app = App("shop")
+    assert testing.run(one, {"name": "a"}).result == testing.run(app.job(one), Doc("a")).result == "a"
+    assert [run.result for run in testing.run_batch(app.batch(size=2, wait=1)(many), [Doc("a")])] == ["a"]
+
+
 def test_hint_that_needs_no_conversion_checks_nothing():
     def sloppy(job: Job[dict[str, str]]):
         return job.data

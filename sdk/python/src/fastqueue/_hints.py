@@ -7,7 +7,7 @@ from annotationlib import Format
 from collections.abc import Callable
 from functools import partial
 from types import SimpleNamespace
-from typing import Annotated, Any, Literal, get_args, get_origin, get_type_hints
+from typing import Annotated, Any, Literal, TypeAliasType, get_args, get_origin, get_type_hints
 
 # By default, a signature evaluates all annotations, and fails for an unknown name.
 signature_of: Callable[..., inspect.Signature] = partial(inspect.signature, annotation_format=Format.FORWARDREF)
@@ -28,6 +28,16 @@ def evaluated(function: Any, annotation: object) -> Any:
     holder = SimpleNamespace(__annotations__={"hint": annotation})
     # Without localns, Job["Doc"] would keep the class of the first module that has this hint.
     return get_type_hints(holder, getattr(inner, "__globals__", {}), localns={}, include_extras=True)["hint"]
+
+
+def unaliased(hint: Any) -> Any:
+    """Returns Job[Doc] for the alias of `type DocJob = Job[Doc]`, and for Work[Doc] after `type Work[T] = Job[T]`."""
+    while isinstance(alias := get_origin(hint) or hint, TypeAliasType):
+        given = dict(zip(alias.__type_params__, get_args(hint), strict=False))
+        hint = alias.__value__
+        if given and (parameters := getattr(hint, "__parameters__", ())):
+            hint = hint[tuple(given.get(one, Any) for one in parameters)]
+    return hint
 
 
 def field_hints(kind: Any) -> dict[str, Any]:

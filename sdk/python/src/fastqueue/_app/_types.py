@@ -9,7 +9,7 @@ from typing import Annotated, Any, Never, NoReturn, Union, get_args, get_origin
 from .._endings import fatal
 from .._engine._handler import Handling, Middleware, checked_middleware
 from .._errors import InvalidError, invalid
-from .._hints import evaluated, job_annotation, signature_of
+from .._hints import evaluated, job_annotation, signature_of, unaliased
 from .._job import Job
 from .._outcome import ClaimKey, Failed
 from .._values._codec import Codec
@@ -42,12 +42,12 @@ def hinted_types(name: str, function: Callable[..., Any], is_batch: bool = False
     signature = signature_of(function)
     given = [one.annotation for one in signature.parameters.values()] or [None]
     try:
-        hints = evaluated(function, job_annotation(signature)), evaluated(function, signature.return_annotation)
+        hints = unaliased(evaluated(function, job_annotation(signature))), evaluated(function, signature.return_annotation)
     except (NameError, AttributeError) as error:
         advice = "Define or import the type at the top level of the module, and not under TYPE_CHECKING."
         raise invalid(f"Cannot read the hints of {name}: {error}. {advice}") from None
     hint, result = map(_item_type, hints) if is_batch else hints
-    hint = get_args(hint)[0] if get_origin(hint) is Annotated else hint
+    hint = unaliased(get_args(hint)[0] if get_origin(hint) is Annotated else hint)
     job = hint if (get_origin(hint) or hint) in (Job, Any) else None
     if job is None and signature.empty not in given:
         wanted = "a list, such as jobs: list[Job[Doc]]" if is_batch else "a Job, such as job: Job[Doc]"

@@ -15,7 +15,7 @@ from .._databases._autocommit import restoring_autocommit
 from .._endings import fatal
 from .._errors import InvalidError, invalid
 from .._forks import EndsForks
-from .._hints import classes_in, evaluated, job_annotation, signature_of
+from .._hints import classes_in, evaluated, job_annotation, signature_of, unaliased
 from .._job import Job
 from .._log_context import current_job
 from .._outcome import Failed, Outcome, after_error, after_return
@@ -199,7 +199,7 @@ def handling_for(handler: Callable[[Job[Any]], Any], middleware: tuple[Middlewar
 def _hinted_payload(handler: Any) -> object:
     """Returns Doc for Job[Doc]. A hint that plain JSON can already meet, such as Job[dict[str, int]], asks for no conversion."""
     with suppress(Exception):  # Hints can name what only a type checker imports.
-        hint = evaluated(handler, job_annotation(signature_of(handler)))
+        hint = unaliased(evaluated(handler, job_annotation(signature_of(handler))))
         if get_origin(hint) is Job and any(not hasattr(one, "__required_keys__") for one in classes_in(get_args(hint)[0]) - _JSON_CLASSES):
             return get_args(hint)[0]
     return None
