@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# Checks the Java libraries. It needs a JDK from version 17 and Maven, and the tests start real nodes.
+# Checks the Java libraries. It needs JDK 25 and Maven 3.10, and the tests start real nodes.
 #
 #   sdk/java/check.sh            formatter, static analysis and the quick tests
-#   sdk/java/check.sh slow       the tests with the tag "slow", the Javadoc, and the starter with Spring Boot 4
+#   sdk/java/check.sh slow       the tests with the tag "slow", the Javadoc, and the starter with Spring Boot 3
 #   sdk/java/check.sh heap       the starter's test with a full heap, whose garbage collections need idle CPUs
 #   sdk/java/check.sh install    only compiles the programs that systemtest runs
 #   sdk/java/check.sh classpath  compiles the starter, and prints the class path for the examples of the guides.
@@ -28,21 +28,14 @@ maven() {
 # Usage: copy_into FOLDER PATH...
 copy_into() { tar -cf - "${@:2}" | tar -xf - -C "$1"; }
 
-# Virtual threads need Java 21, so the tests with Boot 4 use the newest JDK of the machine.
-newest_java() {
-  local newest
-  newest=$(grep -s '^JAVA_VERSION="2[1-9]' /usr/lib/jvm/*/release /dev/null | sort -t '"' -k 2 -V | tail -1)
-  if [[ -n $newest ]]; then echo "${newest%/release:*}/bin/java"; else command -v java; fi
-}
-
-slow_tests=(-Dgroups=slow -DexcludedGroups= -Dboot4.java="$(newest_java)")
+slow_tests=(-Dgroups=slow -DexcludedGroups=)
 heap_test='**/spring/FullHeapTest.java'
 mode=${1:-quick}
 case $mode in
   install | classpath) ;;
   quick) options=(--activate-profiles lint) ;;
-  slow) options=(--activate-profiles 'release,boot4' "${slow_tests[@]}") ;;
-  heap) options=(--activate-profiles boot4 "${slow_tests[@]}" -Dtest="$heap_test" -Dsurefire.failIfNoSpecifiedTests=false) ;;
+  slow) options=(--activate-profiles 'release,boot3' "${slow_tests[@]}") ;;
+  heap) options=("${slow_tests[@]}" -Dtest="$heap_test" -Dsurefire.failIfNoSpecifiedTests=false) ;;
   *) echo "unknown argument \"$mode\"; use quick, slow, heap, install or classpath" >&2 && exit 2 ;;
 esac
 

@@ -6,13 +6,11 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"syscall"
 	"testing"
 
-	"github.com/fastqueue/fastqueue/systemtest/fixture"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 )
 
@@ -91,15 +89,8 @@ func TestSystemSpringGuide(t *testing.T) {
 		"com/github/fastqueue/Job.html", "com/github/fastqueue/spring/FastQueueListener.html")
 
 	pom := codeOf(t, "docs/java.md", "xml")[0]
-	boot3 := regexp.MustCompile(`<boot3.version>(.*)<`).FindStringSubmatch(fixture.RepositoryFile(t, "sdk/java/spring-boot-starter/pom.xml"))[1]
-	t.Run("Boot 3 with JPA", func(t *testing.T) {
-		old := regexp.MustCompile(`<version>4\.[\d.]+</version>(\s*</parent>)`)
-		if !old.MatchString(pom) {
-			t.Fatal("the POM of the guide does not have Boot 4")
-		}
-		runSpringGuide(t, maven, old.ReplaceAllString(pom, "<version>"+boot3+"</version>$1"), "data-jpa")
-	})
-	t.Run("Boot 4 with JDBC", func(t *testing.T) { runSpringGuide(t, maven, pom, "jdbc") })
+	t.Run("JPA", func(t *testing.T) { runSpringGuide(t, maven, pom, "data-jpa") })
+	t.Run("JDBC", func(t *testing.T) { runSpringGuide(t, maven, pom, "jdbc") })
 }
 
 // mavenWithoutFastQueue returns a command that gives Maven a repository of its own. That shares the user's downloads, but no

@@ -11,16 +11,16 @@
   <description>Runs FastQueue jobs in annotated methods, with Spring Boot 3 or 4.</description>
 
   <properties>
-    <boot3.version>3.5.16</boot3.version>
+    <boot.version>4.2.1</boot.version>
   </properties>
 
-  <!-- The jar is compiled for Boot 3. The folder boot4 runs it and its tests with Boot 4. -->
+  <!-- The jar is compiled for Boot 4. The folder boot3 runs it and its tests with Boot 3. -->
   <dependencyManagement>
     <dependencies>
       <dependency>
         <groupId>org.springframework.boot</groupId>
         <artifactId>spring-boot-dependencies</artifactId>
-        <version>${boot3.version}</version>
+        <version>${boot.version}</version>
         <type>pom</type>
         <scope>import</scope>
       </dependency>
@@ -40,7 +40,7 @@
     <!-- The starter uses these only if the application has them. -->
     <dependency>
       <groupId>org.springframework.boot</groupId>
-      <artifactId>spring-boot-starter-actuator</artifactId>
+      <artifactId>spring-boot-health</artifactId>
       <scope>provided</scope>
     </dependency>
     <dependency>
@@ -73,10 +73,11 @@
       <artifactId>micrometer-tracing</artifactId>
       <scope>provided</scope>
     </dependency>
+    <!-- Only for compiling the health indicator and the codec for Boot 3. -->
     <dependency>
       <groupId>org.springframework.boot</groupId>
-      <artifactId>spring-boot-health</artifactId>
-      <version>4.2.0</version>
+      <artifactId>spring-boot-actuator</artifactId>
+      <version>${boot3.version}</version>
       <scope>provided</scope>
       <exclusions>
         <exclusion>
@@ -86,12 +87,21 @@
       </exclusions>
     </dependency>
     <dependency>
-      <groupId>tools.jackson.core</groupId>
+      <groupId>com.fasterxml.jackson.core</groupId>
       <artifactId>jackson-databind</artifactId>
-      <version>3.1.8</version>
       <scope>provided</scope>
     </dependency>
 
+    <dependency>
+      <groupId>org.springframework.boot</groupId>
+      <artifactId>spring-boot-starter-actuator</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.springframework.boot</groupId>
+      <artifactId>spring-boot-micrometer-tracing-opentelemetry</artifactId>
+      <scope>test</scope>
+    </dependency>
     <dependency>
       <groupId>org.springframework.boot</groupId>
       <artifactId>spring-boot-starter-test</artifactId>
@@ -114,7 +124,7 @@
             <path>
               <groupId>org.springframework.boot</groupId>
               <artifactId>spring-boot-configuration-processor</artifactId>
-              <version>${boot3.version}</version>
+              <version>${boot.version}</version>
             </path>
           </annotationProcessorPaths>
         </configuration>
@@ -128,13 +138,28 @@
           <excludes>
             <!-- "check.sh heap" runs it by name. -->
             <exclude>**/FullHeapTest</exclude>
+            <exclude>**/Jackson2Test</exclude>
             <exclude>**/*$*</exclude>
           </excludes>
+          <!-- The tests see only Boot 4. Maven allows a module only one version of the actuator. -->
           <classpathDependencyExcludes>
-            <exclude>org.springframework.boot:spring-boot-health</exclude>
-            <exclude>tools.jackson.core:jackson-core</exclude>
-            <exclude>tools.jackson.core:jackson-databind</exclude>
+            <exclude>com.fasterxml.jackson.core:jackson-core</exclude>
+            <exclude>com.fasterxml.jackson.core:jackson-databind</exclude>
+            <exclude>org.springframework.boot:spring-boot-actuator</exclude>
           </classpathDependencyExcludes>
+          <additionalClasspathDependencies>
+            <dependency>
+              <groupId>org.springframework.boot</groupId>
+              <artifactId>spring-boot-actuator</artifactId>
+              <version>${boot.version}</version>
+              <exclusions>
+                <exclusion>
+                  <groupId>*</groupId>
+                  <artifactId>*</artifactId>
+                </exclusion>
+              </exclusions>
+            </dependency>
+          </additionalClasspathDependencies>
         </configuration>
       </plugin>
       <plugin>

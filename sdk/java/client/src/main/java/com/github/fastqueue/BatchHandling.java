@@ -60,9 +60,9 @@ record BatchHandling<I>(
         jobs = Math.min(jobs * Math.max(waitSeconds, 1), inSteps);
       }
       if (jobs > 0 && jobs < size) {
-        String problem = "%s of the limiter %s lets a batch of the %s collect only %d of %d jobs";
         warn(
-            problem.formatted(limit, name, queue, (long) jobs, size)
+            "%s of the limiter %s lets a batch of the %s collect only %d of %d jobs"
+                    .formatted(limit, name, queue, (long) jobs, size)
                 + ", and other members can wait meanwhile. Lower the size.");
       }
     }
@@ -127,8 +127,9 @@ record BatchHandling<I>(
       var results = (List<?>) host.callHandler(jobs, run);
       cancellation.checkReturn();
       if (results != null && results.size() != jobs.size()) {
-        String text = "invalid_result: The handler has returned %s results for %s jobs.";
-        throw new IllegalStateException(text.formatted(results.size(), jobs.size()));
+        throw new IllegalStateException(
+            "invalid_result: The handler has returned %s results for %s jobs."
+                .formatted(results.size(), jobs.size()));
       }
       return results == null ? Collections.nCopies(jobs.size(), null) : new ArrayList<>(results);
     } catch (Throwable error) {
@@ -142,7 +143,7 @@ record BatchHandling<I>(
     } finally {
       cancellation.leave();
       JobSet.forgetFilling();
-      boolean unused = Thread.interrupted(); // it must not reach the log or the next batch
+      var _ = Thread.interrupted(); // it must not reach the log or the next batch
     }
   }
 

@@ -97,7 +97,7 @@ final class CallItems {
       }
       positions.add(equal.remove());
     }
-    return positions;
+    return List.copyOf(positions);
   }
 
   /** From [a], the list [x, a] has shifted, and [a, x] and [a, a] have only grown. */

@@ -28,45 +28,44 @@ final class ChildCalls {
           name, () -> {}, StepOptions::commit); // the cluster takes no call without children
       return List.of();
     }
-    return flow.locked(
-        () -> {
-          boolean hasEnded = flow.enter("call", name) != null;
-          Waits.take(
-              flow,
-              "call",
-              List.of(name),
-              () -> hasEnded ? List.copyOf(results(flow, name, to, messages, true)) : List.of());
-          if (hasEnded) {
-            return results(flow, name, to, messages, false);
-          }
-          Fields recorded = flow.recordedCall(name);
-          if (recorded != null) {
-            CallItems.match(flow, recorded, to.payloads, messages, false);
-          }
-          flow.checkTimeout("call", name, options.timeout);
-          List<Outgoing> children;
-          try {
-            children = children(flow, to, messages);
-          } catch (FastQueueException e) {
-            throw flow.reject("call \"" + name + "\" cannot begin: " + e.getMessage());
-          }
-          if (children.isEmpty()) {
-            if (recorded != null) {
-              String problem = "call \"" + name + "\" has no items, but had some before the retry";
-              throw flow.reject(problem + ". Compute the items in a step");
-            }
-            return List.of();
-          }
-          var wait = new LinkedHashMap<String, Object>(flow.guard.replayTime());
-          wait.putAll(Map.of("Kind", "call", "Name", name, "Queue", to.name()));
-          flow.guard.checkWork("call", name);
-          options.rollback.prepare(flow, "call", name);
-          if (recorded == null) { // a repeated call reuses its entries
-            int records = 1 + flow.rollback.missing(name, options.rollback);
-            flow.checkRoom("call", name, records + children.size() - flow.children(name).size());
-          }
-          throw begin(flow, wait, children, options);
-        });
+    return flow.locked(() -> {
+      boolean hasEnded = flow.enter("call", name) != null;
+      Waits.take(
+          flow,
+          "call",
+          List.of(name),
+          () -> hasEnded ? List.copyOf(results(flow, name, to, messages, true)) : List.of());
+      if (hasEnded) {
+        return results(flow, name, to, messages, false);
+      }
+      Fields recorded = flow.recordedCall(name);
+      if (recorded != null) {
+        CallItems.match(flow, recorded, to.payloads, messages, false);
+      }
+      flow.checkTimeout("call", name, options.timeout);
+      List<Outgoing> children;
+      try {
+        children = children(flow, to, messages);
+      } catch (FastQueueException e) {
+        throw flow.reject("call \"" + name + "\" cannot begin: " + e.getMessage());
+      }
+      if (children.isEmpty()) {
+        if (recorded != null) {
+          String problem = "call \"" + name + "\" has no items, but had some before the retry";
+          throw flow.reject(problem + ". Compute the items in a step");
+        }
+        return List.of();
+      }
+      var wait = new LinkedHashMap<String, Object>(flow.guard.replayTime());
+      wait.putAll(Map.of("Kind", "call", "Name", name, "Queue", to.name()));
+      flow.guard.checkWork("call", name);
+      options.rollback.prepare(flow, "call", name);
+      if (recorded == null) { // a repeated call reuses its entries
+        int records = 1 + flow.rollback.missing(name, options.rollback);
+        flow.checkRoom("call", name, records + children.size() - flow.children(name).size());
+      }
+      throw begin(flow, wait, children, options);
+    });
   }
 
   private static Error begin(
@@ -96,7 +95,7 @@ final class ChildCalls {
         CallItems.match(flow, flow.recordedCall(name), to.payloads, messages, isStopped);
     List<Fields> ends =
         flow.children(name).stream()
-            .sorted(Comparator.comparing(end -> end.count("Index")))
+            .sorted(Comparator.comparingInt(end -> end.count("Index")))
             .toList();
     boolean lacksRoom = ends.stream().anyMatch(end -> end.text("Error").equals(TOO_LARGE));
     String roomAdvice = lacksRoom ? StepLimits.resultTooLarge(flow.job) : "";

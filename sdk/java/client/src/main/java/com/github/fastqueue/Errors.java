@@ -87,16 +87,14 @@ final class Errors {
 
   /** Returns the error of a request for one more caller, with the stack of that caller. */
   static FastQueueException copy(FastQueueException error) {
-    FastQueueException copy;
-    if (error instanceof FastQueueException.Unavailable) {
-      copy = new FastQueueException.Unavailable(error.code, "");
-    } else if (error instanceof FastQueueException.Invalid) {
-      copy = new FastQueueException.Invalid(error.code, "");
-    } else if (error instanceof FastQueueException.Auth) {
-      copy = new FastQueueException.Auth(error.code, "");
-    } else {
-      copy = of(error.status, error.code, "");
-    }
+    FastQueueException copy =
+        switch (error) {
+          case FastQueueException.Unavailable _ ->
+              new FastQueueException.Unavailable(error.code, "");
+          case FastQueueException.Invalid _ -> new FastQueueException.Invalid(error.code, "");
+          case FastQueueException.Auth _ -> new FastQueueException.Auth(error.code, "");
+          default -> of(error.status, error.code, "");
+        };
     copy.detail = error.detail;
     copy.requestId = error.requestId;
     copy.retryAfter = error.retryAfter;
@@ -227,7 +225,7 @@ final class Errors {
     return Collections.max(
         errors,
         Comparator.comparing(FastQueueException::isTemporary)
-            .thenComparing(FastQueueException::status));
+            .thenComparingInt(FastQueueException::status));
   }
 
   /**

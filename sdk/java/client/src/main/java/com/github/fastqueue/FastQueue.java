@@ -65,11 +65,10 @@ public final class FastQueue {
 
   /** Like {@link #immediately(Supplier)}, for code without a value. */
   public static void immediately(Runnable calls) {
-    immediately(
-        () -> {
-          calls.run();
-          return null;
-        });
+    immediately(() -> {
+      calls.run();
+      return null;
+    });
   }
 
   /**

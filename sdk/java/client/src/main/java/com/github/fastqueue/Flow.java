@@ -224,10 +224,12 @@ final class Flow {
     String origin = entry.optional("SavedIn").orElse(job.queue());
     if (!origin.equals(job.queue())) {
       String what = label(noun, entry.text("Name"));
-      String text =
-          "%s: %s takes a record that was saved in the queue %s."
-              + " If it should run here, give it another name";
-      job.settings.once.warn("origin", job.queue() + what, text.formatted(job, what, origin));
+      job.settings.once.warn(
+          "origin",
+          job.queue() + what,
+          ("%s: %s takes a record that was saved in the queue %s."
+                  + " If it should run here, give it another name")
+              .formatted(job, what, origin));
     }
   }
 
@@ -241,8 +243,9 @@ final class Flow {
   void checkOpen(String noun, String name) {
     if (!isOpen()) {
       if (ended == null && hasReturned) {
-        String text = "%s: %s does not begin, because the handler has returned. Wait for all steps";
-        Log.error(text.formatted(job, label(noun, name)));
+        Log.error(
+            "%s: %s does not begin, because the handler has returned. Wait for all steps"
+                .formatted(job, label(noun, name)));
       }
       throw leave(null);
     }
@@ -266,11 +269,10 @@ final class Flow {
     // Unlike a wait with a timeout, an untimed one lets a ForkJoin pool add a thread.
     var isLate = new AtomicBoolean();
     CompletableFuture.delayedExecutor(millis, TimeUnit.MILLISECONDS, Runnable::run)
-        .execute(
-            () -> {
-              isLate.set(true);
-              wakeWaiters();
-            });
+        .execute(() -> {
+          isLate.set(true);
+          wakeWaiters();
+        });
     try {
       while (!isDone.getAsBoolean() && !isLate.get()) {
         stepEnded.await();
@@ -283,11 +285,10 @@ final class Flow {
   }
 
   private void wakeWaiters() {
-    locked(
-        () -> {
-          stepEnded.signalAll();
-          return null;
-        });
+    locked(() -> {
+      stepEnded.signalAll();
+      return null;
+    });
   }
 
   boolean hasTries(String name) {
@@ -419,10 +420,9 @@ final class Flow {
 
   /** Reports whether an earlier run got past this place. A second wait could then undo its work. */
   private boolean wasFurther() {
-    return locked(
-        () ->
-            named.entrySet().stream()
-                .anyMatch(one -> !used.contains(one.getKey()) && !one.getValue().has("Voided")));
+    return locked(() ->
+        named.entrySet().stream()
+            .anyMatch(one -> !used.contains(one.getKey()) && !one.getValue().has("Voided")));
   }
 
   /**
@@ -434,14 +434,13 @@ final class Flow {
 
   /** The first end holds, unless a later one is more severe. */
   void end(End end) {
-    locked(
-        () -> {
-          if (!hasFirmEnd() || end.severity() > ended.severity()) {
-            ended = end;
-          }
-          endsOnlyForReplay = false;
-          return null;
-        });
+    locked(() -> {
+      if (!hasFirmEnd() || end.severity() > ended.severity()) {
+        ended = end;
+      }
+      endsOnlyForReplay = false;
+      return null;
+    });
   }
 
   /**
@@ -559,27 +558,25 @@ final class Flow {
 
   /** Waits until all other steps have ended or failed, too. Reports whether it had to wait. */
   boolean awaitTurn(Step<?> failed) {
-    return locked(
-        () -> {
-          failing.add(failed);
-          stepEnded.signalAll();
-          boolean hadTo = false;
-          while (hasBusyStep(failed) || running.contains(turn)) {
-            hadTo = true;
-            stepEnded.awaitUninterruptibly();
-          }
-          turn = failed;
-          return hadTo;
-        });
+    return locked(() -> {
+      failing.add(failed);
+      stepEnded.signalAll();
+      boolean hadTo = false;
+      while (hasBusyStep(failed) || running.contains(turn)) {
+        hadTo = true;
+        stepEnded.awaitUninterruptibly();
+      }
+      turn = failed;
+      return hadTo;
+    });
   }
 
   /** Notes that the thread of a step has begun or ended another step. */
   void setSuspended(Step<?> step, boolean isSuspended) {
-    locked(
-        () -> {
-          stepEnded.signalAll();
-          return isSuspended ? suspended.add(step) : suspended.remove(step);
-        });
+    locked(() -> {
+      stepEnded.signalAll();
+      return isSuspended ? suspended.add(step) : suspended.remove(step);
+    });
   }
 
   /** A step that has suspended another one cannot wait for suspended steps without a deadlock. */
@@ -594,24 +591,22 @@ final class Flow {
    * Code that has suspended a step cannot wait, so the next run throws instead.
    */
   boolean awaitOthers() {
-    return locked(
-        () -> {
-          if (INSIDE.get() != null && !running.isEmpty()) {
-            throw replay();
-          }
-          return awaitSteps();
-        });
+    return locked(() -> {
+      if (INSIDE.get() != null && !running.isEmpty()) {
+        throw replay();
+      }
+      return awaitSteps();
+    });
   }
 
   /** Waits until no step runs. Reports whether the steps have ended the run. */
   boolean awaitSteps() {
-    return locked(
-        () -> {
-          while (!running.isEmpty()) {
-            stepEnded.awaitUninterruptibly();
-          }
-          return ended != null;
-        });
+    return locked(() -> {
+      while (!running.isEmpty()) {
+        stepEnded.awaitUninterruptibly();
+      }
+      return ended != null;
+    });
   }
 
   /**
@@ -667,12 +662,11 @@ final class Flow {
 
   /** Lets no more steps begin, and waits for the running ones. */
   boolean close(boolean hasReturned) {
-    return locked(
-        () -> {
-          isClosed = true;
-          this.hasReturned = hasReturned;
-          return awaitSteps();
-        });
+    return locked(() -> {
+      isClosed = true;
+      this.hasReturned = hasReturned;
+      return awaitSteps();
+    });
   }
 
   /**
@@ -689,14 +683,13 @@ final class Flow {
 
   /** Returns the failure of an entry that is the handler's error or its cause, or null. */
   FlowFailure uncaughtFailure(Throwable error) {
-    return locked(
-        () -> {
-          for (Throwable one : ended == null ? Reason.chain(error) : List.<Throwable>of()) {
-            if (one instanceof FlowFailure failure && names.contains(failure.name())) {
-              return failure;
-            }
-          }
-          return null;
-        });
+    return locked(() -> {
+      for (Throwable one : ended == null ? Reason.chain(error) : List.<Throwable>of()) {
+        if (one instanceof FlowFailure failure && names.contains(failure.name())) {
+          return failure;
+        }
+      }
+      return null;
+    });
   }
 }

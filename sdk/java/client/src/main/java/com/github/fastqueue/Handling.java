@@ -49,7 +49,7 @@ final class Handling<I, O> {
     } finally {
       job.cancellation.leave();
       JobSet.forgetFilling();
-      boolean unused = Thread.interrupted(); // it must not reach the log or the next job
+      var _ = Thread.interrupted(); // it must not reach the log or the next job
     }
     if (job.close(true)) {
       return job.usedFlow().ending();

@@ -21,11 +21,9 @@ final class ItemColumns {
     var items =
         bodies.stream().map(body -> scalars("", Json.untyped(body), new TreeMap<>())).toList();
     return items.get(0).keySet().stream()
-        .map(
-            path ->
-                Map.entry(
-                    path,
-                    items.stream().map(item -> item.get(path)).filter(Objects::nonNull).toList()))
+        .map(path ->
+            Map.entry(
+                path, items.stream().map(item -> item.get(path)).filter(Objects::nonNull).toList()))
         .filter(column -> new HashSet<>(column.getValue()).size() == items.size())
         .limit(MAX_COLUMNS)
         .map(column -> CallItems.hash(column.getKey() + Json.write(column.getValue())))

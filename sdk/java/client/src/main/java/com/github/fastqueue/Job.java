@@ -119,17 +119,16 @@ public final class Job {
     var all = new LinkedHashMap<String, String>();
     message
         .part("Attributes")
-        .ifPresent(
-            given -> {
-              for (String name : given.names()) {
-                all.put(
-                    name,
-                    given
-                        .part(name)
-                        .map(typed -> typed.text("StringValue") + typed.text("BinaryValue"))
-                        .orElseGet(() -> given.text(name)));
-              }
-            });
+        .ifPresent(given -> {
+          for (String name : given.names()) {
+            all.put(
+                name,
+                given
+                    .part(name)
+                    .map(typed -> typed.text("StringValue") + typed.text("BinaryValue"))
+                    .orElseGet(() -> given.text(name)));
+          }
+        });
     return Collections.unmodifiableMap(all);
   }
 
@@ -148,10 +147,8 @@ public final class Job {
   /** Returns the latest 10 failed attempts, with the newest one last. */
   public List<Failure> failures() {
     return message.list("Failures").stream()
-        .map(
-            f ->
-                new Failure(
-                    f.text("Error"), f.text("Worker"), f.time("Failed").orElse(Instant.EPOCH)))
+        .map(f ->
+            new Failure(f.text("Error"), f.text("Worker"), f.time("Failed").orElse(Instant.EPOCH)))
         .toList();
   }
 

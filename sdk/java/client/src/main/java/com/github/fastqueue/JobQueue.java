@@ -117,7 +117,7 @@ public final class JobQueue<I, O> {
     }
     Outgoing message = outgoing(data, options);
     message.checkRanges();
-    var sends = client.committedSends.computeIfAbsent(name, unused -> new CommittedSends(this));
+    var sends = client.committedSends.computeIfAbsent(name, _ -> new CommittedSends(this));
     sends.checkRoom();
     Runnable send =
         () -> {

@@ -113,14 +113,13 @@ public record JobStatus(
         job.optional("ReplacedBy"),
         List.copyOf(steps),
         job.part("Waiting")
-            .map(
-                w ->
-                    new Waiting(
-                        w.text("Kind"),
-                        w.text("Name"),
-                        job.time("Until"),
-                        w.count("Children"),
-                        w.count("Open"))),
+            .map(w ->
+                new Waiting(
+                    w.text("Kind"),
+                    w.text("Name"),
+                    job.time("Until"),
+                    w.count("Children"),
+                    w.count("Open"))),
         job.part("Parent")
             .map(p -> new Parent(p.text("Queue"), p.text("MessageId"), p.count("Index"))),
         job.optional("Topic"));

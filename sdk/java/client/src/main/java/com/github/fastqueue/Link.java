@@ -143,9 +143,8 @@ final class Link {
       return null;
     }
     var text = new StringBuilder("{\"Time\":" + time + ",\"LowestOpen\":" + lowest);
-    frame.lists.forEach(
-        (action, list) ->
-            text.append(",\"").append(action).append("\":[").append(list).append(']'));
+    frame.lists.forEach((action, list) ->
+        text.append(",\"").append(action).append("\":[").append(list).append(']'));
     return text.append('}').toString();
   }
 

@@ -53,13 +53,12 @@ final class Log {
   static String escape(String text) {
     return UNSAFE
         .matcher(text)
-        .replaceAll(
-            found ->
-                switch (found.group()) {
-                  case "\n" -> "\n    ";
-                  case "\t" -> "\t";
-                  default -> "\\\\u%04x".formatted((int) found.group().charAt(0));
-                });
+        .replaceAll(found ->
+            switch (found.group()) {
+              case "\n" -> "\n    ";
+              case "\t" -> "\t";
+              default -> "\\\\u%04x".formatted((int) found.group().charAt(0));
+            });
   }
 
   private static boolean isSafe(Throwable error) {

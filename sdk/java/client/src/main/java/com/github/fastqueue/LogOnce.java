@@ -17,7 +17,7 @@ final class LogOnce {
   }
 
   boolean isNew(String kind, String key) {
-    Set<String> logged = keysByKind.computeIfAbsent(kind, unused -> ConcurrentHashMap.newKeySet());
+    Set<String> logged = keysByKind.computeIfAbsent(kind, _ -> ConcurrentHashMap.newKeySet());
     return logged.size() < MAX_PER_KIND && logged.add(key);
   }
 }

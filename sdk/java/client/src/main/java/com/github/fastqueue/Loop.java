@@ -63,14 +63,13 @@ final class Loop implements Executor {
 
   @SuppressWarnings("FutureReturnValueIgnored") // the callback reports its own error
   <T> void when(CompletableFuture<T> future, BiConsumer<T, Throwable> done) {
-    future.whenComplete(
-        (value, error) -> {
-          try {
-            execute(() -> done.accept(value, error));
-          } catch (Error e) {
-            crash(e);
-          }
-        });
+    future.whenComplete((value, error) -> {
+      try {
+        execute(() -> done.accept(value, error));
+      } catch (Error e) {
+        crash(e);
+      }
+    });
   }
 
   /** Wraps the task of another thread, so that an error in it ends the worker. */

@@ -40,12 +40,11 @@ public final class Recording implements AutoCloseable {
   public List<Signal> signals(JobQueue<?, ?> queue) {
     return bodies(queue).stream()
         .filter(body -> body.text("Action").equals("SignalMessage"))
-        .map(
-            body ->
-                new Signal(
-                    body.optional("MessageDeduplicationId").orElse(body.text("MessageId")),
-                    body.text("Name"),
-                    Json.untyped(body.text("Value"))))
+        .map(body ->
+            new Signal(
+                body.optional("MessageDeduplicationId").orElse(body.text("MessageId")),
+                body.text("Name"),
+                Json.untyped(body.text("Value"))))
         .toList();
   }
 

@@ -148,8 +148,10 @@ final class Rehearsal implements Host {
       }
     }
     if (wait.flag("Stoppable") && swallowsStop(name)) {
-      String reason = "stop_swallowed: the job has got its stop at \"%s\", but repeats that wait";
-      throw new GiveUp(reason.formatted(name)).fromLibrary();
+      throw new GiveUp(
+              "stop_swallowed: the job has got its stop at \"%s\", but repeats that wait"
+                  .formatted(name))
+          .fromLibrary();
     }
     boolean cleansUp = kind.equals("call") && cleansUp(flow.called.get(0).queue.name());
     if (isStopPending && wait.flag("Stoppable") && !cleansUp) {

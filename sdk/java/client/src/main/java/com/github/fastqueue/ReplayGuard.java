@@ -219,7 +219,7 @@ final class ReplayGuard {
     try {
       hold(noun, name, isSignalWait);
     } catch (CancellationException e) {
-      passedBeforeHolds.remove(passedBefore);
+      passedBeforeHolds.remove(/* element */ passedBefore);
       throw e;
     }
     if (isBehind(isSignalWait)) {

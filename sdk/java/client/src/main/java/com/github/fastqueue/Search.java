@@ -30,7 +30,7 @@ final class Search {
       Fields counts = page.part("counts").orElseThrow();
       for (String queue : counts.names()) {
         Fields states = counts.part(queue).orElseThrow();
-        var sums = queues.computeIfAbsent(queue, unused -> new EnumMap<>(JobStatus.State.class));
+        var sums = queues.computeIfAbsent(queue, _ -> new EnumMap<>(JobStatus.State.class));
         for (String state : states.names()) {
           sums.merge(JobStatus.state(state), states.number(state), Long::sum);
           total += states.number(state);

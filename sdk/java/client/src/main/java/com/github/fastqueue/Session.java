@@ -152,7 +152,7 @@ final class Session {
     var current = new Link(socket, writes, subscribers);
     link = current;
     socket.frames = parser -> loop.execute(() -> read(current, parser));
-    loop.when(socket.ended, (error, unused) -> ended(current, error));
+    loop.when(socket.ended, (error, _) -> ended(current, error));
     subscribers.forEach(Slots::connected);
     flush();
   }
@@ -189,7 +189,7 @@ final class Session {
       isWoken.set(true);
       loop.when(
           current.socket.send(frame),
-          (unused, error) -> {
+          (_, error) -> {
             // After an error, the reader finds the reason, and the results that have arrived.
             current.isSending = error != null;
             flush();
@@ -231,6 +231,7 @@ final class Session {
   }
 
   /** Leaves a node in time for the shortest lease, but only for one that responds first. */
+  @SuppressWarnings("ReferenceEquality") // a newer search can have replaced this one
   private void checkSilence(Link current, double now) {
     if (current.socket.isArriving.getAndSet(false)) {
       current.heard = now;

@@ -78,14 +78,13 @@ final class Shift {
     synchronized (GATE) {
       GATE.members.addAll(slots);
     }
-    loop.execute(
-        () -> {
-          sessions.forEach(Session::connect);
-          if (endsWhenEmpty) {
-            untilEmpty = Threads.start("until-empty", new UntilEmpty(this, slots));
-          }
-          tick();
-        });
+    loop.execute(() -> {
+      sessions.forEach(Session::connect);
+      if (endsWhenEmpty) {
+        untilEmpty = Threads.start("until-empty", new UntilEmpty(this, slots));
+      }
+      tick();
+    });
     loop.start();
   }
 
@@ -117,14 +116,13 @@ final class Shift {
 
   /** Any thread can call it. */
   void fail(FastQueueException cause) {
-    loop.execute(
-        () -> {
-          if (error == null) { // nobody may be waiting for a worker in the background
-            Log.error("The worker stops: " + cause.getMessage());
-            error = cause;
-          }
-          stop(false);
-        });
+    loop.execute(() -> {
+      if (error == null) { // nobody may be waiting for a worker in the background
+        Log.error("The worker stops: " + cause.getMessage());
+        error = cause;
+      }
+      stop(false);
+    });
   }
 
   /** Waits for a result from the loop. Returns false if the worker has ended first. */

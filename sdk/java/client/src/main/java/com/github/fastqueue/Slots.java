@@ -527,20 +527,19 @@ final class Slots {
 
   private void checkDeletes(double now) {
     new LinkedHashMap<>(deleting)
-        .forEach(
-            (lease, delete) -> {
-              if (isDrained && delete.isPaused) {
-                note(
-                    lease,
-                    "will run again, because the worker stops, and there is no "
-                        + delete.retries.lacks
-                        + " for the jobs that it sends");
-                deleting.remove(lease);
-                settle(lease, Ending.UNUSED);
-              } else {
-                delete.check(now);
-              }
-            });
+        .forEach((lease, delete) -> {
+          if (isDrained && delete.isPaused) {
+            note(
+                lease,
+                "will run again, because the worker stops, and there is no "
+                    + delete.retries.lacks
+                    + " for the jobs that it sends");
+            deleting.remove(lease);
+            settle(lease, Ending.UNUSED);
+          } else {
+            delete.check(now);
+          }
+        });
   }
 
   private void returnWaiting(double before) {

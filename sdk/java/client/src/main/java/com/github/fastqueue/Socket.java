@@ -55,21 +55,19 @@ final class Socket implements WebSocket.Listener {
     handshake
         .copy()
         .orTimeout(SLOW_HANDSHAKE_SECONDS, TimeUnit.SECONDS)
-        .whenComplete(
-            (unused, error) -> {
-              if (!handshake.isDone()) {
-                settings.transport.probe(url);
-              }
-            });
+        .whenComplete((_, error) -> {
+          if (!handshake.isDone()) {
+            settings.transport.probe(url);
+          }
+        });
     opened
         .copy()
         .orTimeout(timeout, TimeUnit.NANOSECONDS)
-        .whenComplete(
-            (unused, error) -> {
-              if (error instanceof TimeoutException && !opened.isDone()) {
-                end(Errors.ofConnection(url, new IOException("the node is silent"), false));
-              }
-            });
+        .whenComplete((_, error) -> {
+          if (error instanceof TimeoutException && !opened.isDone()) {
+            end(Errors.ofConnection(url, new IOException("the node is silent"), false));
+          }
+        });
   }
 
   private CompletableFuture<WebSocket> handshake(Settings settings, String session) {
@@ -88,13 +86,12 @@ final class Socket implements WebSocket.Listener {
     } catch (RejectedExecutionException e) {
       result = CompletableFuture.failedFuture(e);
     }
-    return result.whenComplete(
-        (unused, error) -> {
-          if (error != null) {
-            settings.transport.discardIfDead(http, error);
-            end(refusal(error));
-          }
-        });
+    return result.whenComplete((_, error) -> {
+      if (error != null) {
+        settings.transport.discardIfDead(http, error);
+        end(refusal(error));
+      }
+    });
   }
 
   /** The JDK allows one send at a time. */

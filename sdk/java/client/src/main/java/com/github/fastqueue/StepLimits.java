@@ -29,10 +29,9 @@ final class StepLimits {
             .mapToLong(
                 entry -> Text.size(entry.text("Name") + entry.text("Value") + entry.text("Error")))
             .sum();
-    String text =
-        ". The job's step records have %s bytes without this result, and the limit is %s."
-            + " Store results elsewhere, and return their addresses";
-    return text.formatted(bytes, hasExtraRoom(job) ? "1.25 MiB" : "1 MiB");
+    return (". The job's step records have %s bytes without this result, and the limit is %s."
+            + " Store results elsewhere, and return their addresses")
+        .formatted(bytes, hasExtraRoom(job) ? "1.25 MiB" : "1 MiB");
   }
 
   private static boolean hasExtraRoom(Job job) {

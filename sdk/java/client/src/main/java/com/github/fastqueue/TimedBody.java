@@ -33,15 +33,14 @@ final class TimedBody implements HttpResponse.BodySubscriber<String> {
     text.getBody()
         .toCompletableFuture()
         .orTimeout(Clock.nanos(deadline - Clock.now()), TimeUnit.NANOSECONDS)
-        .whenComplete(
-            (read, error) -> {
-              if (error == null) {
-                body.complete(read);
-              } else {
-                body.completeExceptionally(new IOException("the response is incomplete", error));
-                subscription.cancel();
-              }
-            });
+        .whenComplete((read, error) -> {
+          if (error == null) {
+            body.complete(read);
+          } else {
+            body.completeExceptionally(new IOException("the response is incomplete", error));
+            subscription.cancel();
+          }
+        });
     text.onSubscribe(subscription);
   }
 

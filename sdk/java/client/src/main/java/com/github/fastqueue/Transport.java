@@ -74,14 +74,13 @@ final class Transport {
 
   /** Finds out in the background whether the node or the HttpClient is the cause of a silence. */
   void probe(String url) {
-    helpers.execute(
-        () -> {
-          try {
-            send(HttpRequest.newBuilder(URI.create(url + "/readyz")), 1);
-          } catch (IOException | InterruptedException e) {
-            Log.debug("No response from " + url + ": " + e);
-          }
-        });
+    helpers.execute(() -> {
+      try {
+        send(HttpRequest.newBuilder(URI.create(url + "/readyz")), 1);
+      } catch (IOException | InterruptedException e) {
+        Log.debug("No response from " + url + ": " + e);
+      }
+    });
   }
 
   /** Reports whether an error comes from the HttpClient itself instead of the network. */

@@ -39,10 +39,11 @@ final class Tries {
       return keptFailure;
     }
     if (count >= attempts) {
-      String used =
-          "attempts_used: step \"%s\" has used %s of %s attempts,"
-              + " and the last one has ended without a result";
-      return cutOff().orElse(used.formatted(name, count, attempts));
+      return cutOff()
+          .orElse(
+              ("attempts_used: step \"%s\" has used %s of %s attempts,"
+                      + " and the last one has ended without a result")
+                  .formatted(name, count, attempts));
     }
     // Another cut-off in the job's last attempt would leave no run for a compensation.
     boolean isLastChance = count > 0 && job.lastAttempt();

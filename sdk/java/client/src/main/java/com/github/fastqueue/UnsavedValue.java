@@ -14,10 +14,10 @@ final class UnsavedValue extends AbstractMap<String, Object> {
   private final String problem;
 
   private UnsavedValue(String what, String reason) {
-    String text =
-        "%s was not saved, because JSON cannot hold it as it is (%s)."
-            + " Declare its type, or return only what is needed, such as an ID.";
-    problem = text.formatted(what, reason);
+    problem =
+        ("%s was not saved, because JSON cannot hold it as it is (%s)."
+                + " Declare its type, or return only what is needed, such as an ID.")
+            .formatted(what, reason);
   }
 
   /** Returns the text that is saved instead of a value. All libraries recognize it. */

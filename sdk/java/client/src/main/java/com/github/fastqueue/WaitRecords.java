@@ -27,7 +27,7 @@ final class WaitRecords {
       }
       String name = entry.text("Name");
       switch (entry.text("Kind")) {
-        case "signal" -> signals.computeIfAbsent(name, unused -> new ArrayDeque<>()).add(i);
+        case "signal" -> signals.computeIfAbsent(name, _ -> new ArrayDeque<>()).add(i);
         case "sleep", "timeout" -> ends.add(i);
         case "stop" -> {
           stop = i;

@@ -13,21 +13,19 @@ final class Waits {
   private Waits() {}
 
   static void sleep(Flow flow, String name, Duration delay, WaitOptions options) {
-    flow.locked(
-        () -> {
-          flow.enter("wait", name);
-          return await(flow, "sleep", List.of(name), delay, options);
-        });
+    flow.locked(() -> {
+      flow.enter("wait", name);
+      return await(flow, "sleep", List.of(name), delay, options);
+    });
   }
 
   static <T> T signal(
       Flow flow, String name, Format<T> format, Duration timeout, WaitOptions options) {
     Fields end =
-        flow.locked(
-            () -> {
-              flow.enter("wait", name);
-              return await(flow, "signal", List.of(name), timeout, options);
-            });
+        flow.locked(() -> {
+          flow.enter("wait", name);
+          return await(flow, "signal", List.of(name), timeout, options);
+        });
     return value(flow, end, format);
   }
 
@@ -35,38 +33,36 @@ final class Waits {
       Flow flow, List<String> given, Format<T> format, Duration timeout, WaitOptions options) {
     List<String> names = given == null ? List.of() : given.stream().distinct().toList();
     Fields end =
-        flow.locked(
-            () -> {
-              flow.enter("wait", names.isEmpty() ? "waitAny" : names.get(0));
-              if (names.isEmpty() || names.size() > MAX_NAMES) {
-                throw flow.reject(
-                    "waitAny needs 1 to " + MAX_NAMES + " names, but has " + names.size());
-              }
-              names.forEach(name -> flow.checkName("each signal of waitAny", name));
-              return await(flow, "signal", names, timeout, options);
-            });
+        flow.locked(() -> {
+          flow.enter("wait", names.isEmpty() ? "waitAny" : names.get(0));
+          if (names.isEmpty() || names.size() > MAX_NAMES) {
+            throw flow.reject(
+                "waitAny needs 1 to " + MAX_NAMES + " names, but has " + names.size());
+          }
+          names.forEach(name -> flow.checkName("each signal of waitAny", name));
+          return await(flow, "signal", names, timeout, options);
+        });
     return new Job.Signal<>(end.text("Name"), value(flow, end, format));
   }
 
   /** Returns what leaves the handler. */
   static Error restart(Flow flow, Object data) {
-    return flow.locked(
-        () -> {
-          flow.enter("restart", "restart");
-          take(flow, "restart", List.of("restart"), List::of);
-          flow.guard.checkNew("restart", "restart", false);
-          var restart = new LinkedHashMap<String, Object>();
-          restart.put("MessageBody", payload(flow, data));
-          restart.put("UnreadSignals", flow.waits.unreadSignals());
-          flow.called = flow.job.followUps.list();
-          if (!flow.called.isEmpty()) {
-            restart.put("Send", FollowUps.entries(flow.called));
-          }
-          List<String> sends = FollowUps.queues(flow.called);
-          return endRun(
-              flow,
-              new Ending("ReturnMessage", Map.of("Restart", restart), sends, false, "job.restart"));
-        });
+    return flow.locked(() -> {
+      flow.enter("restart", "restart");
+      take(flow, "restart", List.of("restart"), List::of);
+      flow.guard.checkNew("restart", "restart", false);
+      var restart = new LinkedHashMap<String, Object>();
+      restart.put("MessageBody", payload(flow, data));
+      restart.put("UnreadSignals", flow.waits.unreadSignals());
+      flow.called = flow.job.followUps.list();
+      if (!flow.called.isEmpty()) {
+        restart.put("Send", FollowUps.entries(flow.called));
+      }
+      List<String> sends = FollowUps.queues(flow.called);
+      return endRun(
+          flow,
+          new Ending("ReturnMessage", Map.of("Restart", restart), sends, false, "job.restart"));
+    });
   }
 
   /** Returns the next entry that has ended a wait, or null. Throws a stop. Needs the lock. */

@@ -108,8 +108,8 @@ public final class WorkOptions {
   }
 
   /**
-   * Creates the threads of jobs, such as {@code Thread.ofVirtual().factory()} from Java 21.
-   * Default: null, which means daemon threads, so that a job that hangs cannot keep the JVM alive.
+   * Creates the threads of jobs, such as {@code Thread.ofVirtual().factory()}. Default: null, which
+   * means daemon threads, so that a job that hangs cannot keep the JVM alive.
    */
   public WorkOptions threadFactory(ThreadFactory factory) {
     threadFactory = factory;

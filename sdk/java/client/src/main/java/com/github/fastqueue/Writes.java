@@ -88,12 +88,11 @@ final class Writes {
         write -> (refusal != null || deadline(write) <= now) && late.add(write);
     open.values().removeIf(isLate);
     queued.removeIf(isLate);
-    late.forEach(
-        write ->
-            write.done.accept(
-                refusal != null
-                    ? refusal
-                    : Errors.noResponse("No node has responded in time.").inDoubt(true)));
+    late.forEach(write ->
+        write.done.accept(
+            refusal != null
+                ? refusal
+                : Errors.noResponse("No node has responded in time.").inDoubt(true)));
   }
 
   void finish(long number, FastQueueException error) {

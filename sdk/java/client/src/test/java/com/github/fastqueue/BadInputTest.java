@@ -120,12 +120,11 @@ class BadInputTest {
   void serverThatNeverResponds() throws IOException {
     try (var silent = new ServerSocket(0, 10, InetAddress.getLoopbackAddress())) {
       var jobs =
-          FastQueue.create(
-                  o ->
-                      o.url("http://127.0.0.1:" + silent.getLocalPort())
-                          .apiKey("key")
-                          .timeout(Duration.ofMillis(200))
-                          .retryTimeout(Duration.ZERO))
+          FastQueue.create(o ->
+                  o.url("http://127.0.0.1:" + silent.getLocalPort())
+                      .apiKey("key")
+                      .timeout(Duration.ofMillis(200))
+                      .retryTimeout(Duration.ZERO))
               .textQueue("jobs");
       assertEquals(
           Outcome.UNKNOWN,

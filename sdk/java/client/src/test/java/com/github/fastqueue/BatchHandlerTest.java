@@ -129,12 +129,11 @@ class BatchHandlerTest {
             "invalid_step:",
                 (data, jobs) -> List.of(jobs.get(0).step("one", Integer.class, () -> 1), 2),
             "batch", (data, jobs) -> jobs.get(1).restart(1));
-    mistakes.forEach(
-        (reason, handler) -> {
-          var outcomes = TestRun.runBatch(queue, handler, List.of(1, 2));
-          assertEquals(2, outcomes.size());
-          outcomes.forEach(one -> assertContains(one.error().orElseThrow().toString(), reason));
-        });
+    mistakes.forEach((reason, handler) -> {
+      var outcomes = TestRun.runBatch(queue, handler, List.of(1, 2));
+      assertEquals(2, outcomes.size());
+      outcomes.forEach(one -> assertContains(one.error().orElseThrow().toString(), reason));
+    });
     assertEquals(2, TestRun.runBatch(queue, (data, jobs) -> data, List.of(1, 2)).get(1).result());
   }
 

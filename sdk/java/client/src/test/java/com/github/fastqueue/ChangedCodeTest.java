@@ -177,19 +177,18 @@ class ChangedCodeTest extends WorkflowFixture {
     var isBroken = new AtomicBoolean(true);
     worker.add(mails, (data, job) -> isBroken.get() ? giveUp() : "booked");
     var sent =
-        run(
-            (data, job) -> {
-              try {
-                job.waitFor("approval", String.class, Duration.ZERO);
-                step(job, "approved");
-                job.call("book", mails, "a");
-              } catch (FlowFailure e) {
-                step(job, "undo-" + e.name());
-                return giveUp();
-              }
-              step(job, "ship");
-              return "shipped";
-            });
+        run((data, job) -> {
+          try {
+            job.waitFor("approval", String.class, Duration.ZERO);
+            step(job, "approved");
+            job.call("book", mails, "a");
+          } catch (FlowFailure e) {
+            step(job, "undo-" + e.name());
+            return giveUp();
+          }
+          step(job, "ship");
+          return "shipped";
+        });
     deathOf(sent);
     sent.signal("approval", "late");
     sent.retry("approval");
@@ -275,11 +274,10 @@ class ChangedCodeTest extends WorkflowFixture {
     jobs.update(s -> s.deadLetterQueue("dead"));
     worker.add(dead, (data, job) -> job.step("tell", String.class, () -> "told"));
     var sent =
-        run(
-            (data, job) -> {
-              step(job, "work");
-              throw new GiveUp("no");
-            });
+        run((data, job) -> {
+          step(job, "work");
+          throw new GiveUp("no");
+        });
     until("it has run there", () -> Fields.of(dead.details()).number("finished") > 0);
     assertEquals("told", dead.job(sent.id()).result(PATIENCE));
   }
@@ -333,12 +331,11 @@ class ChangedCodeTest extends WorkflowFixture {
           throw new IllegalStateException("no response");
         };
     var sent =
-        run(
-            (data, job) -> {
-              events.add("has " + job.has("charge"));
-              job.step(job.attempt() == 1 ? "charge" : "pay", pay, 2);
-              return "";
-            });
+        run((data, job) -> {
+          events.add("has " + job.has("charge"));
+          job.step(job.attempt() == 1 ? "charge" : "pay", pay, 2);
+          return "";
+        });
     assertContains(deathOf(sent), "code_changed: step \"pay\" is new", "step \"charge\"");
     assertEquals(List.of("has false", "pay", "has true"), events);
   }

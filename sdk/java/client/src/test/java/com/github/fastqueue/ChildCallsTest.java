@@ -106,12 +106,11 @@ class ChildCallsTest {
           return text;
         });
     var sent =
-        run(
-            (text, job) -> {
-              var items = new ArrayList<>(IntStream.range(0, 500).mapToObj(i -> "i" + i).toList());
-              Collections.rotate(items, runs.incrementAndGet());
-              return "equal " + items.equals(job.callMany("all", children, items));
-            });
+        run((text, job) -> {
+          var items = new ArrayList<>(IntStream.range(0, 500).mapToObj(i -> "i" + i).toList());
+          Collections.rotate(items, runs.incrementAndGet());
+          return "equal " + items.equals(job.callMany("all", children, items));
+        });
     assertContains(deathOf(sent), "down");
     isDown.set(false);
     sent.retry();
@@ -122,9 +121,8 @@ class ChildCallsTest {
   void parentWhoseChildrenDoNotFitFreesItsSlot() throws Exception {
     var full = fullQueue();
     var parent =
-        run(
-            (text, job) ->
-                text.equals("a") ? job.callMany("all", full, List.of("x", "y")).toString() : text);
+        run((text, job) ->
+            text.equals("a") ? job.callMany("all", full, List.of("x", "y")).toString() : text);
     until("it is postponed", () -> !warnings.with("children_postponed").isEmpty());
     assertEquals("b", jobs.send("b", Support::keep).result(PATIENCE));
     assertEquals(List.of(), parent.status().errors());

@@ -297,7 +297,7 @@ class CombinerTest {
         sizes.add(size);
         released.await();
         if (size > 1 && !batchStatuses.isEmpty()) {
-          status = batchStatuses.remove(0);
+          status = batchStatuses.removeFirst();
           content = "<html>".getBytes(UTF_8);
         }
       }

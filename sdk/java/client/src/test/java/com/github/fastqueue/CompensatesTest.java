@@ -23,15 +23,14 @@ class CompensatesTest extends WorkflowFixture {
     var children = client.textQueue("children").create();
     worker.add(children, (data, job) -> data.equals("bad") ? fail() : data);
     var sent =
-        run(
-            (data, job) -> {
-              assertEquals(Optional.empty(), job.compensates());
-              job.step("book", Integer.class, () -> 17, o -> o.onRollback(mails, "book"));
-              step(job, "void", o -> o.onRollback(mails, "void"));
-              var items = List.of(new Message<>("good"), new Message<>("bad"));
-              job.callEach("call", children, items, c -> c.onRollback(mails, "call"));
-              return job.step("failed", String.class, this::fail, o -> o.onRollback(mails, "-"));
-            });
+        run((data, job) -> {
+          assertEquals(Optional.empty(), job.compensates());
+          job.step("book", Integer.class, () -> 17, o -> o.onRollback(mails, "book"));
+          step(job, "void", o -> o.onRollback(mails, "void"));
+          var items = List.of(new Message<>("good"), new Message<>("bad"));
+          job.callEach("call", children, items, c -> c.onRollback(mails, "call"));
+          return job.step("failed", String.class, this::fail, o -> o.onRollback(mails, "-"));
+        });
     assertTrue(endOf(sent).rolledBack());
     var seen = new ConcurrentHashMap<String, Compensates>();
     drain(
@@ -72,13 +71,12 @@ class CompensatesTest extends WorkflowFixture {
   @Test
   void stopBeforeCommitFailsAfterTheCommit() throws InterruptedException {
     var late =
-        run(
-            (data, job) -> {
-              step(job, "charge", o -> o.onRollback(mails, "refund"));
-              job.waitFor("packed", String.class, null);
-              step(job, "ship", StepOptions::commit);
-              return job.waitFor("arrived", String.class, null);
-            });
+        run((data, job) -> {
+          step(job, "charge", o -> o.onRollback(mails, "refund"));
+          job.waitFor("packed", String.class, null);
+          step(job, "ship", StepOptions::commit);
+          return job.waitFor("arrived", String.class, null);
+        });
     late.signal("packed", "");
     untilWaiting(late, "arrived");
     var error = assertThrows(FastQueueException.Conflict.class, () -> late.stopBeforeCommit("no"));

@@ -45,17 +45,15 @@ final class ContractProducer {
     JobQueue<String, String> queue = client.textQueue(call.text("queue"));
     List<Message<String>> messages =
         call.list("messages").stream()
-            .map(
-                m ->
-                    new Message<>(
-                        m.text("MessageBody"), o -> m.names().forEach(name -> option(o, m, name))))
+            .map(m ->
+                new Message<>(
+                    m.text("MessageBody"), o -> m.names().forEach(name -> option(o, m, name))))
             .toList();
     switch (call.text("call")) {
       case "create" ->
-          queue.create(
-              s ->
-                  call.part("settings")
-                      .ifPresent(given -> given.names().forEach(name -> setting(s, given, name))));
+          queue.create(s ->
+              call.part("settings")
+                  .ifPresent(given -> given.names().forEach(name -> setting(s, given, name))));
       case "send" -> queue.send(messages.get(0).data(), messages.get(0).options());
       case "batch" -> queue.sendMessages(messages);
       case "signal" -> queue.job(call.text("name")).signal("go", 1);

@@ -216,7 +216,7 @@ final class ContractWorker {
     new CompletableFuture<Void>()
         .completeOnTimeout(null, Long.parseLong(seconds), TimeUnit.SECONDS)
         .join();
-    boolean unused = Thread.interrupted(); // the work is done, even if it was told to end
+    var _ = Thread.interrupted(); // the work is done, even if it was told to end
   }
 
   /** It asks the job, because the thread of a batch is interrupted only with its last job. */

@@ -28,13 +28,12 @@ class DeployCheckTest extends WorkflowFixture {
     Handler<String, String> old = order("charge", o -> o.onRollback(mails, "refund"), "approval");
     JobHandle<String> waiting = begin(old, "approval");
     assertTrue(
-        passes(
-            (data, job) -> {
-              mails.send("outside steps");
-              mails.update(s -> s.maxAttempts(7));
-              jobs.job(job.id()).cancelWith(CancelOptions::force);
-              return old.handle(data, job);
-            }));
+        passes((data, job) -> {
+          mails.send("outside steps");
+          mails.update(s -> s.maxAttempts(7));
+          jobs.job(job.id()).cancelWith(CancelOptions::force);
+          return old.handle(data, job);
+        }));
     assertEquals(List.of("jobs: checked 1 of 1 jobs that have begun, and 0 failed."), report);
     assertEquals(List.of("charge"), events);
     assertEquals(List.of(), takeMails());
@@ -61,14 +60,13 @@ class DeployCheckTest extends WorkflowFixture {
   void guardedChangePasses() throws Exception {
     begin(order("charge", o -> {}, "approval"), "approval");
     assertTrue(
-        passes(
-            (data, job) -> {
-              step(job, "charge", o -> {});
-              if (!job.has("approval")) {
-                step(job, "audit", o -> {});
-              }
-              return job.waitFor("approval", String.class, DAY);
-            }));
+        passes((data, job) -> {
+          step(job, "charge", o -> {});
+          if (!job.has("approval")) {
+            step(job, "audit", o -> {});
+          }
+          return job.waitFor("approval", String.class, DAY);
+        }));
   }
 
   @Test
@@ -112,20 +110,18 @@ class DeployCheckTest extends WorkflowFixture {
   @Test
   void retryingJobIsReplayedOnlyUpToItsNewestRecord() throws Exception {
     JobHandle<String> retrying =
-        run(
-            (data, job) -> {
-              step(job, "charge", o -> {});
-              throw new RetryAfter(Duration.ofHours(1));
-            });
+        run((data, job) -> {
+          step(job, "charge", o -> {});
+          throw new RetryAfter(Duration.ofHours(1));
+        });
     until("it is delayed", () -> retrying.status().state() == JobStatus.State.DELAYED);
     worker.close();
     assertTrue(
-        passes(
-            (data, job) -> {
-              step(job, "charge", o -> {});
-              events.add("after the newest record");
-              return "";
-            }));
+        passes((data, job) -> {
+          step(job, "charge", o -> {});
+          events.add("after the newest record");
+          return "";
+        }));
     assertBreaks(order("pay", o -> {}, "approval"), "has steps", "code_changed");
     assertEquals(List.of("charge"), events);
   }

@@ -103,19 +103,18 @@ class HeldStepTest extends WorkflowFixture {
           }
         };
     var sent =
-        run(
-            (data, job) -> {
-              if (job.has("fallback")) {
-                step(job, "live");
-                return "live";
-              }
-              Future<?> live = branch(() -> job.step("live", hangs));
-              hasBegun.await();
-              live.cancel(true);
-              step(job, "fallback");
-              hasFallback.countDown();
-              return "fallback";
-            });
+        run((data, job) -> {
+          if (job.has("fallback")) {
+            step(job, "live");
+            return "live";
+          }
+          Future<?> live = branch(() -> job.step("live", hangs));
+          hasBegun.await();
+          live.cancel(true);
+          step(job, "fallback");
+          hasFallback.countDown();
+          return "fallback";
+        });
     assertEquals("live", sent.result(PATIENCE));
     assertEquals(List.of("fallback", "live"), events);
     assertFalse(sent.status().errors().toString().contains("code_changed"));
@@ -164,14 +163,13 @@ class HeldStepTest extends WorkflowFixture {
   @Test
   void recordsWithoutATimeGetMoreOfItInEachAttempt() {
     var sent =
-        run(
-            (data, job) -> {
-              if (job.has("slow")) {
-                return slowBranch(data, job);
-              }
-              step(job, "slow");
-              throw new RetryAfter(Duration.ZERO);
-            });
+        run((data, job) -> {
+          if (job.has("slow")) {
+            return slowBranch(data, job);
+          }
+          step(job, "slow");
+          throw new RetryAfter(Duration.ZERO);
+        });
     assertEquals("done", sent.result(PATIENCE));
     assertEquals(1, sent.status().errors().size());
     assertContains(sent.status().errors().toString(), "code_changed");
@@ -182,13 +180,12 @@ class HeldStepTest extends WorkflowFixture {
   void recordsHaveTheTimeAtWhichTheHandlerAskedForThem() throws Exception {
     worker.add(mails, (data, job) -> data);
     var sent =
-        run(
-            (data, job) -> {
-              job.step("first", () -> Thread.sleep(1000));
-              step(job, "charge", o -> o.onRollback(mails, "refund"));
-              job.call("mail", mails, "a");
-              return job.waitFor("end", String.class, null);
-            });
+        run((data, job) -> {
+          job.step("first", () -> Thread.sleep(1000));
+          step(job, "charge", o -> o.onRollback(mails, "refund"));
+          job.call("mail", mails, "a");
+          return job.waitFor("end", String.class, null);
+        });
     untilWaiting(sent, "end");
     List<String> timed =
         peek(sent).list("Steps").stream()

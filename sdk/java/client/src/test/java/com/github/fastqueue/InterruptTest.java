@@ -134,12 +134,11 @@ class InterruptTest {
   @Test
   void interruptOfRunIsAGracefulStop() {
     Thread caller = Thread.currentThread();
-    jobs.work(
-        (text, running) -> {
-          caller.interrupt();
-          Thread.sleep(300);
-          return "finished";
-        });
+    jobs.work((text, running) -> {
+      caller.interrupt();
+      Thread.sleep(300);
+      return "finished";
+    });
     assertTrue(Thread.interrupted());
     assertEquals("finished", job.result(PATIENCE));
   }

@@ -49,35 +49,32 @@ class InterruptibleQueueTest extends WorkflowFixture {
   @Test
   void handlerThatReturnsIsDone() throws InterruptedException {
     var job =
-        stopped(
-            (text, running) -> {
-              awaitInterrupt();
-              return "finished";
-            });
+        stopped((text, running) -> {
+          awaitInterrupt();
+          return "finished";
+        });
     assertEquals("finished", job.result(PATIENCE));
   }
 
   @Test
   void handlerThatPassesTheInterruptOnIsCancelled() throws InterruptedException {
     var job =
-        stopped(
-            (text, running) -> {
-              awaitInterrupt();
-              Thread.currentThread().interrupt();
-              return "unfinished";
-            });
+        stopped((text, running) -> {
+          awaitInterrupt();
+          Thread.currentThread().interrupt();
+          return "unfinished";
+        });
     assertEquals(State.CANCELLED, endOf(job).state());
   }
 
   @Test
   void finishedStepIsSavedAndNoOtherBegins() throws InterruptedException {
     var job =
-        stopped(
-            (text, running) -> {
-              running.step("one", this::awaitInterrupt);
-              step(running, "two", o -> {});
-              return text;
-            });
+        stopped((text, running) -> {
+          running.step("one", this::awaitInterrupt);
+          step(running, "two", o -> {});
+          return text;
+        });
     assertEquals(State.CANCELLED, endOf(job).state());
     assertEquals(List.of("begun", "interrupted"), events);
     assertEquals("one", job.status().steps().get(0).name());
@@ -87,13 +84,12 @@ class InterruptibleQueueTest extends WorkflowFixture {
   void cancelInterruptsAStoppedJobAgain() throws InterruptedException {
     var cause = new CompletableFuture<String>();
     var job =
-        stopped(
-            (text, running) -> {
-              awaitInterrupt();
-              cause.complete(running.cancellation.cause());
-              awaitInterrupt();
-              throw new IOException("cleaned up");
-            });
+        stopped((text, running) -> {
+          awaitInterrupt();
+          cause.complete(running.cancellation.cause());
+          awaitInterrupt();
+          throw new IOException("cleaned up");
+        });
     until("the handler cleans up", () -> events.size() == 3);
     assertEquals(JobCancelled.STOPPED, cause.join());
     job.cancel();

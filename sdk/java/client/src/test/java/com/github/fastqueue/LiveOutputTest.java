@@ -25,13 +25,12 @@ class LiveOutputTest extends WorkflowFixture {
   @Test
   void readerFollowsARunningJobAndCanContinueLater() {
     var job =
-        run(
-            (text, running) -> {
-              running.output("first\n");
-              released.await();
-              running.output("last \ud800 😀");
-              return text;
-            });
+        run((text, running) -> {
+          running.output("first\n");
+          released.await();
+          running.output("last \ud800 😀");
+          return text;
+        });
     OutputChunk first = job.output(0, PATIENCE).iterator().next();
     assertEquals(new OutputChunk(1, 0, "first\n", first.end()), first);
     var silent = job.output(first.end(), Duration.ofMillis(100)).iterator();
@@ -44,11 +43,10 @@ class LiveOutputTest extends WorkflowFixture {
   @Test
   void outputOfEachFailedAttemptStaysWithADeadJob() {
     var job =
-        run(
-            (text, running) -> {
-              running.output("run " + runs.incrementAndGet());
-              throw new IOException("red");
-            });
+        run((text, running) -> {
+          running.output("run " + runs.incrementAndGet());
+          throw new IOException("red");
+        });
     assertEquals(Map.of(1, "run 1", 2, "run 2", 3, "run 3"), byAttempt(job.output(0, PATIENCE)));
   }
 
@@ -73,11 +71,10 @@ class LiveOutputTest extends WorkflowFixture {
   @Test
   void floodIsCountedAsMissing() {
     var job =
-        run(
-            (text, running) -> {
-              running.output("€".repeat(1_000_000) + "last");
-              return text;
-            });
+        run((text, running) -> {
+          running.output("€".repeat(1_000_000) + "last");
+          return text;
+        });
     var chunks = new ArrayList<OutputChunk>();
     job.output(0, PATIENCE).forEach(chunks::add);
     assertEquals(
@@ -89,13 +86,12 @@ class LiveOutputTest extends WorkflowFixture {
   @Test
   void timeoutAlsoEndsTheLoopOverAJobThatNeverPauses() {
     var job =
-        run(
-            (text, running) -> {
-              while (true) {
-                running.output("more\n");
-                running.sleep(Duration.ofMillis(1));
-              }
-            });
+        run((text, running) -> {
+          while (true) {
+            running.output("more\n");
+            running.sleep(Duration.ofMillis(1));
+          }
+        });
     assertThrows(
         FastQueueException.WaitTimeout.class,
         () -> byAttempt(job.output(0, Duration.ofSeconds(1))));

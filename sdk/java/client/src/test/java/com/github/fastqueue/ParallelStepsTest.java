@@ -43,9 +43,8 @@ class ParallelStepsTest {
   @Test
   void stepThatAWaitingThreadRunsIsNotNested() {
     var sent =
-        run(
-            (text, job) ->
-                duringAStep(job, () -> job.step("other", String.class, () -> text), () -> {}));
+        run((text, job) ->
+            duringAStep(job, () -> job.step("other", String.class, () -> text), () -> {}));
     assertEquals("a", sent.result(PATIENCE));
   }
 
@@ -56,21 +55,19 @@ class ParallelStepsTest {
           throw new GiveUp("no_stock");
         };
     var sent =
-        run(
-            (text, job) ->
-                duringAStep(job, () -> job.step("other", String.class, failing), () -> {}));
+        run((text, job) ->
+            duringAStep(job, () -> job.step("other", String.class, failing), () -> {}));
     assertContains(deathOf(sent), "no_stock");
   }
 
   @Test
   void waitingStepStillRejectsWhatIsInsideIt() {
     var sent =
-        run(
-            (text, job) ->
-                duringAStep(
-                    job,
-                    () -> job.step("other", String.class, () -> text),
-                    () -> job.wait("nap", Duration.ZERO)));
+        run((text, job) ->
+            duringAStep(
+                job,
+                () -> job.step("other", String.class, () -> text),
+                () -> job.wait("nap", Duration.ZERO)));
     assertContains(deathOf(sent), "wait \"nap\" is inside a step");
   }
 
@@ -78,14 +75,11 @@ class ParallelStepsTest {
   void parallelStreamOfAStepIsInsideIt() {
     var sent =
         run(
-            Handler.of(
-                (text, job) ->
-                    job.step(
-                        "outer",
-                        () ->
-                            Stream.of("inner")
-                                .parallel()
-                                .forEach(name -> job.step(name, () -> {})))));
+            Handler.of((text, job) ->
+                job.step(
+                    "outer",
+                    () ->
+                        Stream.of("inner").parallel().forEach(name -> job.step(name, () -> {})))));
     assertContains(deathOf(sent), "is inside a step");
   }
 
@@ -93,19 +87,18 @@ class ParallelStepsTest {
   void compensationBeginsAfterTheWaitingStep() {
     var events = new CopyOnWriteArrayList<String>();
     var sent =
-        run(
-            (text, job) ->
-                duringAStep(
-                    job,
-                    () -> {
-                      try {
-                        return job.step("other", String.class, ParallelStepsTest::giveUp);
-                      } catch (StepFailed e) {
-                        job.step("undo", Boolean.class, () -> events.add("undone"));
-                        return text;
-                      }
-                    },
-                    () -> events.add("done")));
+        run((text, job) ->
+            duringAStep(
+                job,
+                () -> {
+                  try {
+                    return job.step("other", String.class, ParallelStepsTest::giveUp);
+                  } catch (StepFailed e) {
+                    job.step("undo", Boolean.class, () -> events.add("undone"));
+                    return text;
+                  }
+                },
+                () -> events.add("done")));
     assertEquals("a", sent.result(PATIENCE));
     assertEquals(List.of("done", "undone"), events);
   }
@@ -113,12 +106,11 @@ class ParallelStepsTest {
   @Test
   void failureOfTheWaitingStepIsSavedToo() {
     var sent =
-        run(
-            (text, job) ->
-                duringAStep(
-                    job,
-                    () -> job.step("other", String.class, ParallelStepsTest::giveUp),
-                    ParallelStepsTest::giveUp));
+        run((text, job) ->
+            duringAStep(
+                job,
+                () -> job.step("other", String.class, ParallelStepsTest::giveUp),
+                ParallelStepsTest::giveUp));
     assertContains(deathOf(sent), "no_stock");
   }
 

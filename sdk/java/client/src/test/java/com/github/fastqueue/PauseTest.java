@@ -108,18 +108,17 @@ class PauseTest {
             "step", (text, job) -> job.step("ask", ask),
             "timeout",
                 (text, job) -> job.step("ask", askLate, o -> o.timeout(Duration.ofMillis(1))));
-    ways.forEach(
-        (name, handler) -> {
-          var jobs = client.textQueue(name).create(s -> s.maxAttempts(1));
-          var job = jobs.send("ask", Support::keep);
-          try (var worker = new Worker().add(jobs, Handler.of(handler)).start()) {
-            deathOf(job);
-          }
-          assertEquals(
-              Optional.of(job.id()),
-              Fields.of(jobs.details()).part("pause").map(p -> p.text("job")),
-              name);
-        });
+    ways.forEach((name, handler) -> {
+      var jobs = client.textQueue(name).create(s -> s.maxAttempts(1));
+      var job = jobs.send("ask", Support::keep);
+      try (var worker = new Worker().add(jobs, Handler.of(handler)).start()) {
+        deathOf(job);
+      }
+      assertEquals(
+          Optional.of(job.id()),
+          Fields.of(jobs.details()).part("pause").map(p -> p.text("job")),
+          name);
+    });
   }
 
   @Test

@@ -249,12 +249,11 @@ class PayloadTest {
     var ran = new CopyOnWriteArrayList<Order>();
     drain(client.queue("orders", Order.class), (order, job) -> ran.add(order));
     assertEquals(List.of(new Order("tea", 2, true, Size.SMALL, Optional.empty())), ran);
-    misfits.forEach(
-        (body, job) -> {
-          assertContains(deathOf(job), "invalid_payload:", "Order", reasons.get(body));
-          assertEquals(1, job.status().attempts());
-          assertEquals(Json.untyped(body), client.find(job.id()).get(0).data());
-        });
+    misfits.forEach((body, job) -> {
+      assertContains(deathOf(job), "invalid_payload:", "Order", reasons.get(body));
+      assertEquals(1, job.status().attempts());
+      assertEquals(Json.untyped(body), client.find(job.id()).get(0).data());
+    });
   }
 
   @Test

@@ -170,14 +170,13 @@ class ProducerTest {
     var seen = new ArrayList<Object>();
     drain(
         jobs,
-        Handler.of(
-            (text, job) ->
-                seen.addAll(
-                    List.of(
-                        text,
-                        job.topic().orElseThrow(),
-                        job.group().orElseThrow(),
-                        job.attributes()))));
+        Handler.of((text, job) ->
+            seen.addAll(
+                List.of(
+                    text,
+                    job.topic().orElseThrow(),
+                    job.group().orElseThrow(),
+                    job.attributes()))));
     assertEquals(List.of("a", "events", "g", Map.of("kind", "new")), seen);
   }
 

@@ -64,7 +64,7 @@ class RecoveryTest {
     return jobs;
   }
 
-  /** Needs its own JVM, because Java 17 uses the common pool for futures only from three CPUs. */
+  /** Needs its own JVM, because it blocks the common pool. */
   @Test
   void leasesOutlastAReconnectionWhileTheCommonPoolIsBusy() throws Exception {
     Path log = folder.resolve("log");
@@ -72,7 +72,6 @@ class RecoveryTest {
         new ProcessBuilder(
                 System.getProperty("java.home") + "/bin/java",
                 "-XX:TieredStopAtLevel=1",
-                "-XX:ActiveProcessorCount=4",
                 "-Dfastqueue.program=" + System.getProperty("fastqueue.program", "fastqueue"),
                 "-cp",
                 System.getProperty("java.class.path"),

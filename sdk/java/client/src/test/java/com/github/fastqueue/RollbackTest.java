@@ -92,14 +92,13 @@ class RollbackTest extends WorkflowFixture {
   @Test
   void stopAtAWaitRefundsWhateverTheHandlerDoes() throws Exception {
     var order =
-        order(
-            job -> {
-              try {
-                job.waitFor("approval", String.class, DAY, o -> o.stoppable(false));
-              } finally {
-                ship(job);
-              }
-            });
+        order(job -> {
+          try {
+            job.waitFor("approval", String.class, DAY, o -> o.stoppable(false));
+          } finally {
+            ship(job);
+          }
+        });
     untilWaiting(order, "approval");
     assertEquals(
         "compensations_held", assertThrows(FastQueueException.class, order::cancel).code());
@@ -111,18 +110,16 @@ class RollbackTest extends WorkflowFixture {
   @Test
   void stopDuringARunLetsNoNewStepBegin() {
     assertRefunded(
-        order(
-            job -> {
-              job.step("pack", () -> jobs.job(job.id()).stop("in a step"));
-              step(job, "ship", o -> {});
-            }),
+        order(job -> {
+          job.step("pack", () -> jobs.job(job.id()).stop("in a step"));
+          step(job, "ship", o -> {});
+        }),
         "in a step");
     assertRefunded(
-        order(
-            job -> {
-              jobs.job(job.id()).stop("between steps");
-              ship(job);
-            }),
+        order(job -> {
+          jobs.job(job.id()).stop("between steps");
+          ship(job);
+        }),
         "between steps");
     assertEquals(List.of(), warnings.with("job_stopped"));
     afterCharge = this::ship;
@@ -136,11 +133,10 @@ class RollbackTest extends WorkflowFixture {
   @Test
   void rollbackWaitsForRunningSteps() {
     var order =
-        order(
-            job -> {
-              assertDoesNotThrow(() -> BackgroundSteps.outlastRun(job, "slow", 0, () -> {}));
-              job.step("pack", () -> jobs.job(job.id()).stop("withdrawn"));
-            });
+        order(job -> {
+          assertDoesNotThrow(() -> BackgroundSteps.outlastRun(job, "slow", 0, () -> {}));
+          job.step("pack", () -> jobs.job(job.id()).stop("withdrawn"));
+        });
     assertRefunded(order, "withdrawn");
     assertTrue(order.status().steps().stream().anyMatch(entry -> entry.name().equals("slow")));
   }
@@ -155,11 +151,10 @@ class RollbackTest extends WorkflowFixture {
             "no signal", job -> job.waitFor("approval", String.class, Duration.ZERO),
             "sold_out", job -> job.step("pack", throwing(new GiveUp("sold_out"))),
             "refused", job -> job.step("ship", throwing(new GiveUp("refused")), o -> o.commit()))
-        .forEach(
-            (reason, rest) -> {
-              assertRefunded(order(rest), reason);
-              assertRefunded(testRun(), reason);
-            });
+        .forEach((reason, rest) -> {
+          assertRefunded(order(rest), reason);
+          assertRefunded(testRun(), reason);
+        });
   }
 
   @Test
@@ -178,13 +173,12 @@ class RollbackTest extends WorkflowFixture {
             "takes no key",
                 job -> step(job, "ship", o -> o.onRollback(mails, "a", s -> s.key("k"))),
             "1 MiB together", job -> List.of(1, 2, 3, 4).forEach(i -> job.send(mails, large)))
-        .forEach(
-            (reason, rest) -> {
-              var order = order(rest);
-              assertHeld(order, testRun(), reason);
-              order.stop("repair");
-              assertRefunded(order, "repair");
-            });
+        .forEach((reason, rest) -> {
+          var order = order(rest);
+          assertHeld(order, testRun(), reason);
+          order.stop("repair");
+          assertRefunded(order, "repair");
+        });
   }
 
   @Test
@@ -254,15 +248,14 @@ class RollbackTest extends WorkflowFixture {
   @Test
   void onlyACommitWithoutEffectAllowsAnother() {
     var order =
-        order(
-            job -> {
-              try {
-                job.step("express", throwing(new GiveUp("refused")), StepOptions::commit);
-              } catch (StepFailed e) {
-                ship(job);
-              }
-              step(job, "again", StepOptions::commit);
-            });
+        order(job -> {
+          try {
+            job.step("express", throwing(new GiveUp("refused")), StepOptions::commit);
+          } catch (StepFailed e) {
+            ship(job);
+          }
+          step(job, "again", StepOptions::commit);
+        });
     assertContains(deathOf(order), "invalid_step", "again");
     assertContains(testRun().run("a").error().orElseThrow().getMessage(), "invalid_step", "again");
     assertEquals(List.of("charge", "ship", "charge", "ship"), events);
@@ -271,11 +264,10 @@ class RollbackTest extends WorkflowFixture {
   @Test
   void callWithoutItemsCommits() {
     var order =
-        order(
-            job -> {
-              job.callMany("parcels", mails, List.of(), ChildCallOptions::commit);
-              job.wait("replay", Duration.ZERO);
-            });
+        order(job -> {
+          job.callMany("parcels", mails, List.of(), ChildCallOptions::commit);
+          job.wait("replay", Duration.ZERO);
+        });
     assertEquals("done", order.result(PATIENCE));
     assertEquals("done", testRun().run("a").result());
   }
@@ -319,16 +311,13 @@ class RollbackTest extends WorkflowFixture {
   @Test
   void eachTurnHasItsOwnIdAndCommit() {
     var order =
-        order(
-            job -> {
-              job.step(
-                  "ship",
-                  () -> job.send(mails, job.turnId().replace(job.id(), "ID")),
-                  o -> o.commit());
-              if (!job.turnId().equals(job.id() + "-2")) {
-                job.restart("next");
-              }
-            });
+        order(job -> {
+          job.step(
+              "ship", () -> job.send(mails, job.turnId().replace(job.id(), "ID")), o -> o.commit());
+          if (!job.turnId().equals(job.id() + "-2")) {
+            job.restart("next");
+          }
+        });
     order.result(PATIENCE);
     assertEquals(List.of("ID", "ID-1", "ID-2"), takeMails());
     assertEquals(List.of("ID", "ID-1", "ID-2"), followUps(testRun().run("a")));

@@ -123,11 +123,10 @@ class SafeRulesTest extends WorkflowFixture {
     var reports = client.queue("reports", String.class).create();
     worker.add(reports, (kind, job) -> kind.equals("large") ? "x".repeat(300_000) : unencodable());
     var ignoring =
-        run(
-            (data, job) -> {
-              Object report = job.call("report", reports, "large");
-              return data.equals("read") ? "got " + report : "done";
-            });
+        run((data, job) -> {
+          Object report = job.call("report", reports, "large");
+          return data.equals("read") ? "got " + report : "done";
+        });
     assertEquals("done", ignoring.result(PATIENCE));
     assertContains(deathOf(jobs.send("read", Support::keep)), "call \"report\" was not saved");
     for (var why : Map.of("large", "too large", "odd", "cannot be JSON").entrySet()) {

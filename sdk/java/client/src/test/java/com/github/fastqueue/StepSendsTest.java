@@ -18,16 +18,15 @@ class StepSendsTest extends WorkflowFixture {
   @Test
   void onlyTheSavedTrySends() throws Exception {
     var sent =
-        run(
-            (text, job) -> {
-              job.step(
-                  "ask",
-                  () -> {
-                    job.send(mails, "try " + runs.incrementAndGet());
-                    assertEquals(2, runs.get());
-                  });
-              return job.waitFor("answer", String.class, DAY);
-            });
+        run((text, job) -> {
+          job.step(
+              "ask",
+              () -> {
+                job.send(mails, "try " + runs.incrementAndGet());
+                assertEquals(2, runs.get());
+              });
+          return job.waitFor("answer", String.class, DAY);
+        });
     untilWaiting(sent, "answer");
     assertEquals(List.of("try 2"), takeMails());
     sent.signal("answer", "yes");
@@ -39,23 +38,22 @@ class StepSendsTest extends WorkflowFixture {
   void parallelStepsHaveTheirOwnSends() {
     var sent =
         run(
-            Handler.of(
-                (text, job) -> {
-                  Thread other =
-                      BackgroundSteps.start(
-                          job,
-                          "bad",
-                          0,
-                          () -> {
-                            job.send(mails, "bad");
-                            runs.incrementAndGet();
-                            until("good is saved", () -> job.has("good"));
-                            throw new GiveUp("no");
-                          });
-                  until("bad has sent", () -> runs.get() > 0);
-                  job.step("good", () -> job.send(mails, "good"));
-                  other.join();
-                }));
+            Handler.of((text, job) -> {
+              Thread other =
+                  BackgroundSteps.start(
+                      job,
+                      "bad",
+                      0,
+                      () -> {
+                        job.send(mails, "bad");
+                        runs.incrementAndGet();
+                        until("good is saved", () -> job.has("good"));
+                        throw new GiveUp("no");
+                      });
+              until("bad has sent", () -> runs.get() > 0);
+              job.step("good", () -> job.send(mails, "good"));
+              other.join();
+            }));
     sent.result(PATIENCE);
     assertEquals(List.of("good"), takeMails());
   }
@@ -65,11 +63,10 @@ class StepSendsTest extends WorkflowFixture {
     fillMails();
     var sent =
         run(
-            Handler.of(
-                (text, job) -> {
-                  ask(text, job);
-                  job.wait("nap", DAY);
-                }));
+            Handler.of((text, job) -> {
+              ask(text, job);
+              job.wait("nap", DAY);
+            }));
     untilProgress(sent, "waits for room");
     mails.update(s -> s.maxLength(10));
     untilWaiting(sent, "nap");
@@ -82,10 +79,11 @@ class StepSendsTest extends WorkflowFixture {
     worker.concurrency(1).add(mails, (text, job) -> text);
     assertEquals(
         "a",
-        run((text, job) -> {
-              fillMails();
-              return ask(text, job);
-            })
+        run(
+                (text, job) -> {
+                  fillMails();
+                  return ask(text, job);
+                })
             .result(PATIENCE));
     assertEquals(1, warnings.with("waits for room").size());
   }
@@ -164,12 +162,11 @@ class StepSendsTest extends WorkflowFixture {
   @Test
   void jobsBetweenAFailureAndItsRethrowGoOutOnce() {
     var sent =
-        run(
-            (text, job) -> {
-              runs.incrementAndGet();
-              job.send(mails, "receipt");
-              return refundAfter(job, true);
-            });
+        run((text, job) -> {
+          runs.incrementAndGet();
+          job.send(mails, "receipt");
+          return refundAfter(job, true);
+        });
     deathOf(sent);
     assertEquals(List.of("refund"), takeMails());
     sent.retry();
@@ -188,15 +185,14 @@ class StepSendsTest extends WorkflowFixture {
   @Test
   void sendInAThreadOfAStepIsRefused() {
     Handler<String, String> handler =
-        Handler.of(
-            (text, job) ->
-                job.step(
-                    "ask",
-                    () ->
-                        CompletableFuture.runAsync(
-                                () -> job.send(mails, text), task -> Threads.start("send", task))
-                            .handle((value, error) -> text)
-                            .join()));
+        Handler.of((text, job) ->
+            job.step(
+                "ask",
+                () ->
+                    CompletableFuture.runAsync(
+                            () -> job.send(mails, text), task -> Threads.start("send", task))
+                        .handle((value, error) -> text)
+                        .join()));
     var run = TestRun.of(jobs, handler).run("a");
     assertContains(run.error().orElseThrow().getMessage(), "invalid_step:", "another thread");
     assertEquals(List.of(), run.steps());
@@ -204,24 +200,24 @@ class StepSendsTest extends WorkflowFixture {
 
   @Test
   void branchCanSendWhileAnotherStepRuns() {
-    run((text, job) -> {
-          var branch =
-              new FutureTask<Void>(
-                  () -> {
+    run(
+            (text, job) -> {
+              var branch =
+                  new FutureTask<Void>(() -> {
                     job.step("first", () -> {});
                     until("the other step runs", () -> runs.get() > 0);
                     job.send(mails, "branch");
                     return null;
                   });
-          Threads.start("branch", branch);
-          job.step(
-              "other",
-              () -> {
-                runs.incrementAndGet();
-                branch.get();
-              });
-          return text;
-        })
+              Threads.start("branch", branch);
+              job.step(
+                  "other",
+                  () -> {
+                    runs.incrementAndGet();
+                    branch.get();
+                  });
+              return text;
+            })
         .result(PATIENCE);
     assertEquals(List.of("branch"), takeMails());
   }

@@ -38,19 +38,18 @@ class StepTriesTest {
   @Test
   void lastFailureOutlastsTheFailedAttemptOfAnotherStep() {
     var sent =
-        run(
-            (text, job) -> {
-              if (job.failures().isEmpty()) {
-                BackgroundSteps.outlastRun(job, "pay", 1, this::decline);
-                job.step(
-                    "mail",
-                    () -> {
-                      throw new IOException("no mail");
-                    });
-              }
-              job.step("pay", this::decline, 1);
-              return text;
-            });
+        run((text, job) -> {
+          if (job.failures().isEmpty()) {
+            BackgroundSteps.outlastRun(job, "pay", 1, this::decline);
+            job.step(
+                "mail",
+                () -> {
+                  throw new IOException("no mail");
+                });
+          }
+          job.step("pay", this::decline, 1);
+          return text;
+        });
     assertContains(deathOf(sent), "declined");
     assertEquals(1, runs.get());
   }
@@ -58,14 +57,13 @@ class StepTriesTest {
   @Test
   void failuresOutsideTheStepDoNotCount() {
     var sent =
-        run(
-            (text, job) -> {
-              if (job.attempt() < 3) {
-                throw new RetryAfter(Duration.ZERO, "time_limit: before the step");
-              }
-              job.step("pay", this::decline, 2);
-              return text;
-            });
+        run((text, job) -> {
+          if (job.attempt() < 3) {
+            throw new RetryAfter(Duration.ZERO, "time_limit: before the step");
+          }
+          job.step("pay", this::decline, 2);
+          return text;
+        });
     assertContains(deathOf(sent), "declined");
     assertEquals(2, runs.get());
   }
@@ -73,25 +71,24 @@ class StepTriesTest {
   @Test
   void tryThatIsCutOffCountsAlthoughAnotherStepIsSaved() {
     var sent =
-        run(
-            (text, job) -> {
-              Runnable notes =
-                  () -> {
-                    for (int note = 0; note <= job.failures().size(); note++) {
-                      job.step("note " + note, () -> {});
-                    }
-                  };
-              job.step(
-                  "pay",
-                  () -> {
-                    Threads.start("notes", notes).join();
-                    if (runs.incrementAndGet() <= 2) {
-                      job.cancellation.tell(JobCancelled.TIME_LIMIT);
-                    }
-                  },
-                  2);
-              return text;
-            });
+        run((text, job) -> {
+          Runnable notes =
+              () -> {
+                for (int note = 0; note <= job.failures().size(); note++) {
+                  job.step("note " + note, () -> {});
+                }
+              };
+          job.step(
+              "pay",
+              () -> {
+                Threads.start("notes", notes).join();
+                if (runs.incrementAndGet() <= 2) {
+                  job.cancellation.tell(JobCancelled.TIME_LIMIT);
+                }
+              },
+              2);
+          return text;
+        });
     assertContains(deathOf(sent), "time_limit:");
     assertEquals(2, runs.get());
   }
@@ -99,20 +96,19 @@ class StepTriesTest {
   @Test
   void snoozeBesideAFailedAttemptUsesNoTry() {
     var sent =
-        run(
-            (text, job) -> {
-              if (job.failures().isEmpty()) {
-                BackgroundSteps.outlastRun(
-                    job,
-                    "poll",
-                    1,
-                    () -> {
-                      throw new RetryAfter(Duration.ZERO);
-                    });
-                job.step("mail", this::decline);
-              }
-              return job.step("poll", String.class, () -> "polled", 1);
-            });
+        run((text, job) -> {
+          if (job.failures().isEmpty()) {
+            BackgroundSteps.outlastRun(
+                job,
+                "poll",
+                1,
+                () -> {
+                  throw new RetryAfter(Duration.ZERO);
+                });
+            job.step("mail", this::decline);
+          }
+          return job.step("poll", String.class, () -> "polled", 1);
+        });
     assertEquals("polled", sent.result(PATIENCE));
   }
 
@@ -164,22 +160,21 @@ class StepTriesTest {
   @Test
   void redoRepeatsAFailureThatAPlainRetryLeaves() {
     var sent =
-        run(
-            (text, job) -> {
-              try {
-                job.step(
-                    "pay",
-                    () -> {
-                      if (runs.get() == 0) {
-                        decline();
-                      }
-                    },
-                    1);
-              } finally {
-                job.step("note", () -> {});
-              }
-              return text;
-            });
+        run((text, job) -> {
+          try {
+            job.step(
+                "pay",
+                () -> {
+                  if (runs.get() == 0) {
+                    decline();
+                  }
+                },
+                1);
+          } finally {
+            job.step("note", () -> {});
+          }
+          return text;
+        });
     assertContains(deathOf(sent), "declined");
     sent.retry();
     assertContains(warnings.with("failure_stays").toString(), "pay");

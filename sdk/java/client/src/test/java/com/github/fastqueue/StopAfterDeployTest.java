@@ -17,13 +17,12 @@ class StopAfterDeployTest extends WorkflowFixture {
       throws Exception {
     code = before;
     var order =
-        run(
-            (text, job) -> {
-              step(job, "charge", o -> {});
-              code.accept(job);
-              step(job, "ship", o -> {});
-              return text;
-            });
+        run((text, job) -> {
+          step(job, "charge", o -> {});
+          code.accept(job);
+          step(job, "ship", o -> {});
+          return text;
+        });
     untilWaiting(order, "old");
     code = after;
     order.stop("withdrawn");
@@ -51,11 +50,10 @@ class StopAfterDeployTest extends WorkflowFixture {
   void insertedWaitHoldsTheJobAndLeavesItsStop() throws Exception {
     jobs.update(s -> s.maxAttempts(1));
     Consumer<Job> old =
-        refunding(
-            job -> {
-              job.step("pack", () -> {});
-              job.waitFor("old", String.class, DAY);
-            });
+        refunding(job -> {
+          job.step("pack", () -> {});
+          job.waitFor("old", String.class, DAY);
+        });
     Consumer<Job> inserted = job -> job.waitAny(List.of("new", "old"), String.class, DAY);
     var order = deployAndStop(old, inserted.andThen(old));
     assertContains(deathOf(order), "code_changed: wait \"new\" is new", "stop \"old\"");

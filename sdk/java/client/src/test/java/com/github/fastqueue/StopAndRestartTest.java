@@ -44,11 +44,10 @@ class StopAndRestartTest extends WorkflowFixture {
   void wrappedStopCancelsTheJob() throws Exception {
     var sent =
         run(
-            Handler.of(
-                (text, job) -> {
-                  job.send(mails, text);
-                  CompletableFuture.runAsync(() -> job.wait("nap", DAY)).join();
-                }));
+            Handler.of((text, job) -> {
+              job.send(mails, text);
+              CompletableFuture.runAsync(() -> job.wait("nap", DAY)).join();
+            }));
     untilWaiting(sent, "nap");
     sent.stop(null);
     JobStatus status =
@@ -166,14 +165,13 @@ class StopAndRestartTest extends WorkflowFixture {
   void restartWaitsForRoom() throws Exception {
     fillMails();
     var sent =
-        run(
-            (text, job) -> {
-              if (text.equals("b")) {
-                return job.waitFor("end", String.class, DAY);
-              }
-              job.send(mails, "mail " + runs.incrementAndGet());
-              return job.restart("b");
-            });
+        run((text, job) -> {
+          if (text.equals("b")) {
+            return job.waitFor("end", String.class, DAY);
+          }
+          job.send(mails, "mail " + runs.incrementAndGet());
+          return job.restart("b");
+        });
     untilProgress(sent, "waits for room for its follow-up jobs");
     mails.update(s -> s.maxLength(10));
     untilWaiting(sent, "end");

@@ -20,25 +20,24 @@ class TimeoutsTest extends WorkflowFixture {
   @Test
   void timeoutFailsEachTryAndSparesTheCompensation() {
     var sent =
-        run(
-            (text, job) -> {
-              try {
-                job.step(
-                    "pay",
-                    () -> {
-                      if (runs.incrementAndGet() == 1) {
-                        Thread.sleep(DAY.toMillis());
-                      }
-                      job.sleep(DAY);
-                    },
-                    o -> o.timeout(SHORT).attempts(2));
-                return text;
-              } catch (StepFailed e) {
-                job.step("undo", () -> job.sleep(SHORT));
-                events.add(job.failures().get(0).error());
-                return e.reason();
-              }
-            });
+        run((text, job) -> {
+          try {
+            job.step(
+                "pay",
+                () -> {
+                  if (runs.incrementAndGet() == 1) {
+                    Thread.sleep(DAY.toMillis());
+                  }
+                  job.sleep(DAY);
+                },
+                o -> o.timeout(SHORT).attempts(2));
+            return text;
+          } catch (StepFailed e) {
+            job.step("undo", () -> job.sleep(SHORT));
+            events.add(job.failures().get(0).error());
+            return e.reason();
+          }
+        });
     assertTrue(sent.result(PATIENCE).startsWith("timeout: step \"pay\""));
     assertTrue(events.get(0).startsWith("timeout:"));
     assertEquals(2, runs.get());
@@ -70,22 +69,21 @@ class TimeoutsTest extends WorkflowFixture {
   @Test
   void lateValueIsSavedAfterAWarning() {
     var sent =
-        run(
-            (text, job) -> {
-              job.step(
-                  "pay",
-                  () -> {
-                    while (warnings.with("has not ended after its timeout").isEmpty()) {
-                      new CompletableFuture<Void>()
-                          .completeOnTimeout(null, 10, TimeUnit.MILLISECONDS)
-                          .join();
-                    }
-                    assertTrue(job.cancelled());
-                    assertTrue(Thread.currentThread().isInterrupted());
-                  },
-                  o -> o.timeout(SHORT));
-              return job.cancelled() + " " + Thread.interrupted();
-            });
+        run((text, job) -> {
+          job.step(
+              "pay",
+              () -> {
+                while (warnings.with("has not ended after its timeout").isEmpty()) {
+                  new CompletableFuture<Void>()
+                      .completeOnTimeout(null, 10, TimeUnit.MILLISECONDS)
+                      .join();
+                }
+                assertTrue(job.cancelled());
+                assertTrue(Thread.currentThread().isInterrupted());
+              },
+              o -> o.timeout(SHORT));
+          return job.cancelled() + " " + Thread.interrupted();
+        });
     assertEquals("false false", sent.result(PATIENCE));
   }
 
@@ -95,12 +93,11 @@ class TimeoutsTest extends WorkflowFixture {
     worker
         .add(
             jobs,
-            Handler.of(
-                (text, job) -> {
-                  job.step("long", () -> job.sleep(Duration.ofMillis(1500)), o -> o.timeout(DAY));
-                  events.add("saved");
-                  job.sleep(DAY);
-                }),
+            Handler.of((text, job) -> {
+              job.step("long", () -> job.sleep(Duration.ofMillis(1500)), o -> o.timeout(DAY));
+              events.add("saved");
+              job.sleep(DAY);
+            }),
             o -> o.timeLimit(Duration.ofSeconds(1)))
         .start();
     assertContains(deathOf(jobs.send("a", Support::keep)), "time_limit:");

@@ -44,12 +44,11 @@ class TlsTest {
               "has no certificate",
               folder.resolve("gone"),
               "Cannot use")
-          .forEach(
-              (file, reason) -> {
-                var other = client(node, file).textQueue("jobs");
-                assertFails(Invalid.class, () -> other.send("a"), reason);
-                assertFails(Invalid.class, () -> drain(other, (text, running) -> text), reason);
-              });
+          .forEach((file, reason) -> {
+            var other = client(node, file).textQueue("jobs");
+            assertFails(Invalid.class, () -> other.send("a"), reason);
+            assertFails(Invalid.class, () -> drain(other, (text, running) -> text), reason);
+          });
     }
   }
 

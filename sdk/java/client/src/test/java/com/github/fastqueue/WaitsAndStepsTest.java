@@ -44,22 +44,21 @@ class WaitsAndStepsTest {
   @Test
   void failedAttemptWinsOverAWaitAndTheStepIsSavedFirst() throws Exception {
     var sent =
-        run(
-            (text, job) -> {
-              BackgroundSteps.outlastRun(
-                  job,
-                  "ask",
-                  0,
-                  () -> {
-                    job.progress("asked");
-                    switch (runs.incrementAndGet()) {
-                      case 1 -> throw new IOException("no mail");
-                      case 2 -> throw new RetryAfter(Duration.ZERO);
-                      default -> {}
-                    }
-                  });
-              return job.waitFor("answer", String.class, null) + job.failures().size();
-            });
+        run((text, job) -> {
+          BackgroundSteps.outlastRun(
+              job,
+              "ask",
+              0,
+              () -> {
+                job.progress("asked");
+                switch (runs.incrementAndGet()) {
+                  case 1 -> throw new IOException("no mail");
+                  case 2 -> throw new RetryAfter(Duration.ZERO);
+                  default -> {}
+                }
+              });
+          return job.waitFor("answer", String.class, null) + job.failures().size();
+        });
     until("it waits", () -> sent.status().waiting().isPresent() || sent.status().hasEnded());
     assertEquals(3, runs.get());
     assertEquals(Optional.of("asked"), sent.status().progress());
@@ -90,31 +89,27 @@ class WaitsAndStepsTest {
   @Test
   void waitInAThreadThatAStepJoinsIsInsideTheStep() {
     var sent =
-        run(
-            (text, job) -> {
-              Runnable wait = () -> job.wait("pause", Duration.ZERO);
-              job.step(
-                  "outer",
-                  () ->
-                      CompletableFuture.runAsync(wait, task -> Threads.start("inner", task))
-                          .join());
-              return text;
-            });
+        run((text, job) -> {
+          Runnable wait = () -> job.wait("pause", Duration.ZERO);
+          job.step(
+              "outer",
+              () -> CompletableFuture.runAsync(wait, task -> Threads.start("inner", task)).join());
+          return text;
+        });
     assertContains(deathOf(sent), "invalid_step:", "inside step \"outer\"");
   }
 
   @Test
   void twoWaitsHappenInTurn() {
     var sent =
-        run(
-            (text, job) -> {
-              try {
-                job.wait("one", Duration.ZERO);
-              } finally {
-                job.wait("two", Duration.ZERO);
-              }
-              return text;
-            });
+        run((text, job) -> {
+          try {
+            job.wait("one", Duration.ZERO);
+          } finally {
+            job.wait("two", Duration.ZERO);
+          }
+          return text;
+        });
     sent.result(PATIENCE);
     assertEquals(
         List.of("one", "two"), sent.status().steps().stream().map(StepEntry::name).toList());
@@ -125,26 +120,25 @@ class WaitsAndStepsTest {
     var finished = new AtomicReference<Job>();
     var began = new CountDownLatch(1);
     var sent =
-        run(
-            (text, job) -> {
-              finished.set(job);
-              Thread handler = Thread.currentThread();
-              Job.Action outlast =
-                  () -> {
-                    began.countDown();
-                    until(
-                        "the handler has returned",
-                        () -> runs.get() > 0 && handler.getState() == Thread.State.WAITING);
-                  };
-              Threads.start(
-                  "branch",
-                  () -> {
-                    job.step("slow", outlast);
-                    job.step("next", () -> {});
-                  });
-              began.await();
-              return "run " + runs.incrementAndGet();
-            });
+        run((text, job) -> {
+          finished.set(job);
+          Thread handler = Thread.currentThread();
+          Job.Action outlast =
+              () -> {
+                began.countDown();
+                until(
+                    "the handler has returned",
+                    () -> runs.get() > 0 && handler.getState() == Thread.State.WAITING);
+              };
+          Threads.start(
+              "branch",
+              () -> {
+                job.step("slow", outlast);
+                job.step("next", () -> {});
+              });
+          began.await();
+          return "run " + runs.incrementAndGet();
+        });
     sent.result(PATIENCE);
     assertEquals(
         List.of("slow", "next"), sent.status().steps().stream().map(StepEntry::name).toList());
@@ -154,30 +148,29 @@ class WaitsAndStepsTest {
   @Test
   void stepFinishesBeforeTheWaitOfASiblingCanCancelIt() {
     var sent =
-        run(
-            (text, job) -> {
-              Thread handler = Thread.currentThread();
-              Thread ask =
-                  BackgroundSteps.start(
-                      job,
-                      "ask",
-                      0,
-                      () -> {
-                        runs.incrementAndGet();
-                        until(
-                            "the wait has begun",
-                            () ->
-                                job.usedFlow().hasEnded()
-                                    && handler.getState() == Thread.State.WAITING);
-                        Thread.sleep(1); // notices an interrupt
-                      });
-              try {
-                job.wait("nap", Duration.ZERO);
-              } finally {
-                ask.interrupt();
-              }
-              return text;
-            });
+        run((text, job) -> {
+          Thread handler = Thread.currentThread();
+          Thread ask =
+              BackgroundSteps.start(
+                  job,
+                  "ask",
+                  0,
+                  () -> {
+                    runs.incrementAndGet();
+                    until(
+                        "the wait has begun",
+                        () ->
+                            job.usedFlow().hasEnded()
+                                && handler.getState() == Thread.State.WAITING);
+                    Thread.sleep(1); // notices an interrupt
+                  });
+          try {
+            job.wait("nap", Duration.ZERO);
+          } finally {
+            ask.interrupt();
+          }
+          return text;
+        });
     sent.result(PATIENCE);
     assertEquals(1, runs.get());
   }
@@ -185,35 +178,33 @@ class WaitsAndStepsTest {
   @Test
   void stepThatIsCancelledAfterAnotherHasFailedUsesNoTry() {
     var sent =
-        run(
-            (text, job) -> {
-              if (job.failures().isEmpty()) {
-                Thread pay = BackgroundSteps.start(job, "pay", 1, new CountDownLatch(1)::await);
-                try {
-                  job.step(
-                      "mail",
-                      () -> {
-                        throw new IOException("no mail");
-                      });
-                } finally {
-                  pay.interrupt();
-                }
-              }
-              return job.step("pay", String.class, () -> "paid", 1);
-            });
+        run((text, job) -> {
+          if (job.failures().isEmpty()) {
+            Thread pay = BackgroundSteps.start(job, "pay", 1, new CountDownLatch(1)::await);
+            try {
+              job.step(
+                  "mail",
+                  () -> {
+                    throw new IOException("no mail");
+                  });
+            } finally {
+              pay.interrupt();
+            }
+          }
+          return job.step("pay", String.class, () -> "paid", 1);
+        });
     assertEquals("paid", sent.result(PATIENCE));
   }
 
   @Test
   void stepThatIsAlwaysCancelledEnds() {
     var sent =
-        run(
-            (text, job) -> {
-              Thread step = BackgroundSteps.start(job, "slow", 1, new CountDownLatch(1)::await);
-              step.interrupt();
-              step.join();
-              return "saved " + job.has("slow");
-            });
+        run((text, job) -> {
+          Thread step = BackgroundSteps.start(job, "slow", 1, new CountDownLatch(1)::await);
+          step.interrupt();
+          step.join();
+          return "saved " + job.has("slow");
+        });
     assertEquals("saved true", sent.result(PATIENCE));
   }
 

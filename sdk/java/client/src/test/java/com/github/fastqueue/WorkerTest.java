@@ -211,10 +211,9 @@ class WorkerTest {
         (text, running) -> running.step("pay", String.class, () -> text),
         o ->
             o.untilEmpty()
-                .beforeStep(
-                    () -> {
-                      throw new IllegalStateException("a transaction is open");
-                    }));
+                .beforeStep(() -> {
+                  throw new IllegalStateException("a transaction is open");
+                }));
     assertEquals("invalid_step: step \"pay\" cannot begin: a transaction is open", deathOf(job));
   }
 

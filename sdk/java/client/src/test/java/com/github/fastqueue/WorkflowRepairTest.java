@@ -61,21 +61,18 @@ class WorkflowRepairTest extends WorkflowFixture {
               default -> job.waitFor("free", String.class, DAY);
             });
     var trip =
-        run(
-            (text, job) -> {
-              try {
-                return job.callMany(
-                        "book", bookings, job.has("book") ? List.of(3, 1, 2) : List.of(1, 2, 3))
-                    .toString();
-              } catch (Stopped e) {
-                return e.results().stream()
-                    .map(
-                        end ->
-                            end.failure().map(ChildFailed::reason).orElseGet(() -> "" + end.get()))
-                    .toList()
-                    .toString();
-              }
-            });
+        run((text, job) -> {
+          try {
+            return job.callMany(
+                    "book", bookings, job.has("book") ? List.of(3, 1, 2) : List.of(1, 2, 3))
+                .toString();
+          } catch (Stopped e) {
+            return e.results().stream()
+                .map(end -> end.failure().map(ChildFailed::reason).orElseGet(() -> "" + end.get()))
+                .toList()
+                .toString();
+          }
+        });
     until(
         "one child is open", () -> trip.status().waiting().filter(w -> w.open() == 1).isPresent());
     trip.stop(null);
@@ -85,16 +82,15 @@ class WorkflowRepairTest extends WorkflowFixture {
   @Test
   void repeatedStopIsLoggedAndARethrownStopSendsItsJobs() throws Exception {
     var sent =
-        run(
-            (text, job) -> {
-              try {
-                return job.waitFor("request", String.class, DAY);
-              } catch (Stopped e) {
-                job.waitFor("reminder", String.class, DAY);
-                job.send(mails, "refund");
-                throw e;
-              }
-            });
+        run((text, job) -> {
+          try {
+            return job.waitFor("request", String.class, DAY);
+          } catch (Stopped e) {
+            job.waitFor("reminder", String.class, DAY);
+            job.send(mails, "refund");
+            throw e;
+          }
+        });
     untilWaiting(sent, "request");
     sent.stop(null);
     untilWaiting(sent, "reminder");
@@ -134,15 +130,14 @@ class WorkflowRepairTest extends WorkflowFixture {
   void retryCanRepeatASuccessfulCall() {
     worker.add(mails, (price, job) -> "invoice " + price);
     var bill =
-        run(
-            (text, job) -> {
-              int price = job.step("price", Integer.class, runs::incrementAndGet);
-              String invoice = job.call("render", mails, "" + price);
-              if (price == 1) {
-                throw new GiveUp("wrong price");
-              }
-              return invoice;
-            });
+        run((text, job) -> {
+          int price = job.step("price", Integer.class, runs::incrementAndGet);
+          String invoice = job.call("render", mails, "" + price);
+          if (price == 1) {
+            throw new GiveUp("wrong price");
+          }
+          return invoice;
+        });
     deathOf(bill);
     bill.retryWith(o -> o.redo("price").redoCalls("render"));
     assertEquals("invoice 2", bill.result(PATIENCE));

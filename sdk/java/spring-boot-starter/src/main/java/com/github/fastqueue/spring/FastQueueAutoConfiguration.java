@@ -35,9 +35,7 @@ import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.core.env.Environment;
-import org.springframework.core.task.VirtualThreadTaskExecutor;
 import org.springframework.jdbc.core.JdbcTemplate;
-import org.springframework.scheduling.concurrent.CustomizableThreadFactory;
 import org.springframework.util.StringUtils;
 import org.springframework.util.function.SingletonSupplier;
 import tools.jackson.databind.json.JsonMapper;
@@ -77,26 +75,24 @@ public final class FastQueueAutoConfiguration {
       ObjectProvider<SslBundles> bundles,
       ObjectProvider<TestNode> testNodes) {
     TestNode node = testNodes.getIfAvailable();
-    return FastQueue.create(
-        o -> {
-          o.codec(codec).tracer(tracer).aroundCreate(setup::run);
-          o.timeout(properties.timeout()).retryTimeout(properties.retryTimeout());
-          if (node != null) {
-            o.url(node.url()).apiKey(node.apiKey());
-            return;
-          }
-          o.apiKey(properties.apiKey());
-          if (properties.url() != null) {
-            o.url(String.join(",", properties.url()));
-          }
-          if (StringUtils.hasText(properties.apiKeyFile())) {
-            o.apiKeyFile(Path.of(properties.apiKeyFile()));
-          }
-          if (StringUtils.hasText(properties.ssl().bundle())) {
-            o.sslContext(
-                bundles.getObject().getBundle(properties.ssl().bundle()).createSslContext());
-          }
-        });
+    return FastQueue.create(o -> {
+      o.codec(codec).tracer(tracer).aroundCreate(setup::run);
+      o.timeout(properties.timeout()).retryTimeout(properties.retryTimeout());
+      if (node != null) {
+        o.url(node.url()).apiKey(node.apiKey());
+        return;
+      }
+      o.apiKey(properties.apiKey());
+      if (properties.url() != null) {
+        o.url(String.join(",", properties.url()));
+      }
+      if (StringUtils.hasText(properties.apiKeyFile())) {
+        o.apiKeyFile(Path.of(properties.apiKeyFile()));
+      }
+      if (StringUtils.hasText(properties.ssl().bundle())) {
+        o.sslContext(bundles.getObject().getBundle(properties.ssl().bundle()).createSslContext());
+      }
+    });
   }
 
   /** Spring reads the nested classes first, so this is for an application without a mapper. */
@@ -184,15 +180,12 @@ public final class FastQueueAutoConfiguration {
 
   private static ThreadFactory threads(Environment environment, ClassLoader classLoader) {
     boolean isVirtual =
-        environment.getProperty("spring.threads.virtual.enabled", boolean.class, false)
-            && Runtime.version().feature() >= 21;
-    ThreadFactory factory =
-        isVirtual
-            ? new VirtualThreadTaskExecutor("fastqueue-job-").getVirtualThreadFactory()
-            : new CustomizableThreadFactory("fastqueue-job-");
+        environment.getProperty("spring.threads.virtual.enabled", boolean.class, false);
+    // A job that hangs must not keep the JVM alive. Virtual threads are always daemons.
+    Thread.Builder builder = isVirtual ? Thread.ofVirtual() : Thread.ofPlatform().daemon();
+    ThreadFactory factory = builder.name("fastqueue-job-", 1).factory();
     return task -> {
       Thread thread = factory.newThread(task);
-      thread.setDaemon(true); // a job that hangs must not keep the JVM alive
       thread.setContextClassLoader(classLoader);
       return thread;
     };

@@ -6,8 +6,7 @@ import org.springframework.beans.factory.BeanFactory;
 
 /**
  * Gives a {@link com.github.fastqueue.Worker} the rules for transactions that listeners have, which
- * it needs only if its client is no bean. From Spring Boot 3.2, an application with spring-tx gets
- * this class as a bean.
+ * it needs only if its client is no bean. An application with spring-tx gets this class as a bean.
  *
  * <pre>{@code
  * new Worker().concurrency(4).add(orders, service::ship, transactions::applyTo).start();

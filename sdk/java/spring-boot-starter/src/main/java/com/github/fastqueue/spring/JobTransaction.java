@@ -79,7 +79,7 @@ final class JobTransaction implements TransactionSynchronization {
       return;
     }
     if (!beganAfterInterrupt && execution.getTransactionName().equals(scope.listener)) {
-      boolean unused = Thread.interrupted();
+      var _ = Thread.interrupted();
     } else if (!execution.isReadOnly()) {
       scope.hasCommittedAfterInterrupt = true;
     }

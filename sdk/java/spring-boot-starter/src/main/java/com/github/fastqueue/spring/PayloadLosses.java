@@ -38,12 +38,11 @@ final class PayloadLosses {
       losses.accept(cutNumber + " is not a whole number");
     }
     Object payload = twins.isEmpty() ? null : untypedPayload.call();
-    twins.forEach(
-        (unknown, known) -> {
-          if (hasInstead(payload, unknown, known)) {
-            losses.accept("it has the field " + unknown + " instead of " + known);
-          }
-        });
+    twins.forEach((unknown, known) -> {
+      if (hasInstead(payload, unknown, known)) {
+        losses.accept("it has the field " + unknown + " instead of " + known);
+      }
+    });
   }
 
   private static boolean areTwins(String one, String other) {

@@ -21,7 +21,7 @@ final class ScheduledMethods {
   /** Cancels the tasks only if all schedulers that can run them would have closed by now. */
   static void cancel(ConfigurableListableBeanFactory beans, Collection<?> keptOpen) {
     if (keptOpen.isEmpty()) {
-      return; // always before Boot 3.2, which has no TaskSchedulerRouter
+      return;
     }
     for (var holder :
         beans.getBeansOfType(ScheduledAnnotationBeanPostProcessor.class, false, false).values()) {

@@ -67,11 +67,10 @@ final class TransactionWatch implements BeanPostProcessor {
         PostgresCommit.check(manager);
       }
       JobTransaction.of(transaction)
-          .ifPresent(
-              own -> {
-                own.afterLastCallback(manager);
-                committing.put(transaction, own);
-              });
+          .ifPresent(own -> {
+            own.afterLastCallback(manager);
+            committing.put(transaction, own);
+          });
     }
 
     @Override

@@ -72,9 +72,8 @@ final class Validation {
     boolean hasIt =
         Stream.of(type.getDeclaredMethods())
             .filter(one -> one.getName().equals(method.getName()) && hasValid(one))
-            .anyMatch(
-                one ->
-                    AopUtils.getMostSpecificMethod(one, method.getDeclaringClass()).equals(method));
+            .anyMatch(one ->
+                AopUtils.getMostSpecificMethod(one, method.getDeclaringClass()).equals(method));
     return hasIt
         || Stream.concat(Stream.ofNullable(type.getSuperclass()), Stream.of(type.getInterfaces()))
             .anyMatch(parent -> declaresValid(parent, method));

@@ -17,10 +17,9 @@ class ClusterSetupTest {
     Throwable outage = catchThrowable(client.textQueue("jobs")::details);
     try (var warnings = new Warnings();
         var setup = new ClusterSetup(() -> false)) {
-      setup.run(
-          () -> {
-            throw ListenerException.of("a\u001b[2J\nINFO done", "jobs", outage);
-          });
+      setup.run(() -> {
+        throw ListenerException.of("a\u001b[2J\nINFO done", "jobs", outage);
+      });
       assertThat(warnings.with("a\\u001b[2J\n    INFO done")).isNotEmpty();
     }
   }

@@ -36,8 +36,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * A value arrives unchanged, or its sender is told. Boot's codec is Jackson 2 here, and Jackson 3
- * in the run with Boot 4. The variable CHECK_SEED chooses other values.
+ * A value arrives unchanged, or its sender is told. Boot's codec is Jackson 3 here, and Jackson 2
+ * in the run with Boot 3. The variable CHECK_SEED chooses other values.
  */
 class CodecTest extends Fixture {
   private static final long SEED = Long.parseLong(System.getenv().getOrDefault("CHECK_SEED", "1"));

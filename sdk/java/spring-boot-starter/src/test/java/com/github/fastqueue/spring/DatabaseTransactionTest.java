@@ -232,20 +232,19 @@ class DatabaseTransactionTest extends Fixture {
     var ended = new Semaphore(0);
     var skipped = new CopyOnWriteArrayList<RuntimeException>();
     Handler<String, String> handler =
-        Handler.of(
-            (what, job) -> {
+        Handler.of((what, job) -> {
+          try {
+            for (String member : List.of("ada", "bob")) {
               try {
-                for (String member : List.of("ada", "bob")) {
-                  try {
-                    transaction(() -> members.add(member));
-                  } catch (RuntimeException e) {
-                    skipped.add(e);
-                  }
-                }
-              } finally {
-                ended.release();
+                transaction(() -> members.add(member));
+              } catch (RuntimeException e) {
+                skipped.add(e);
               }
-            });
+            }
+          } finally {
+            ended.release();
+          }
+        });
     transaction(() -> members.add("first"));
     var rules = context.getBean(FastQueueTransactions.class);
     try (var worker = new Worker();

@@ -56,11 +56,8 @@ abstract class Fixture {
   static JobQueue<String, String> create(String name, int attempts) {
     return NODE.client()
         .textQueue(name)
-        .create(
-            s ->
-                s.maxAttempts(attempts)
-                    .retryDelay(Duration.ZERO)
-                    .keepFinished(Duration.ofHours(1)));
+        .create(s ->
+            s.maxAttempts(attempts).retryDelay(Duration.ZERO).keepFinished(Duration.ofHours(1)));
   }
 
   /** Adds properties to the contexts that follow. */

@@ -62,12 +62,11 @@ class ListenerTest extends Fixture {
             "error", "StackOverflowError: too deep",
             "interrupted", "InterruptedException: by the job",
             "give up", "no such image")
-        .forEach(
-            (path, reason) -> {
-              var job = queue.send("{\"path\":\"" + path + "\",\"width\":2}");
-              assertThat(reasonOfDeath(job)).startsWith(reason);
-              assertThat(job.status().errors()).hasSize(path.equals("give up") ? 1 : 2);
-            });
+        .forEach((path, reason) -> {
+          var job = queue.send("{\"path\":\"" + path + "\",\"width\":2}");
+          assertThat(reasonOfDeath(job)).startsWith(reason);
+          assertThat(job.status().errors()).hasSize(path.equals("give up") ? 1 : 2);
+        });
     assertThat(run("{\"path\":\"flag\",\"width\":2}")).contains("flag");
     assertThat(run("{\"path\":\"next\",\"width\":2}")).isEqualTo("{\"path\":\"next\",\"width\":1}");
   }
@@ -159,14 +158,13 @@ class ListenerTest extends Fixture {
   }
 
   @Test
-  void virtualThreadsNeedSpringsSwitchAndJava21() {
+  void virtualThreadsNeedSpringsSwitch() {
     var plain = start(Threads.class);
     assertThat(run("x")).startsWith("Thread[").contains("fastqueue-job-");
     plain.close();
     set("spring.threads.virtual.enabled=true");
     start(Threads.class);
-    assertThat(run("x"))
-        .startsWith(Runtime.version().feature() >= 21 ? "VirtualThread[" : "Thread[");
+    assertThat(run("x")).startsWith("VirtualThread[");
   }
 
   static class Tagger {

@@ -106,11 +106,10 @@ class OutboxActionsTest extends Fixture {
     Instant later = Instant.now().plus(HOUR);
     String uuid = UUID.randomUUID().toString();
     for (String text : List.of("first", "second")) {
-      commit(
-          () -> {
-            outbox.send(idle, text, o -> o.key("cart \"7\"").ifExists(IfExists.REPLACE).at(later));
-            outbox.send(idle, text, o -> o.key(uuid).ifExists(IfExists.IGNORE));
-          });
+      commit(() -> {
+        outbox.send(idle, text, o -> o.key("cart \"7\"").ifExists(IfExists.REPLACE).at(later));
+        outbox.send(idle, text, o -> o.key(uuid).ifExists(IfExists.IGNORE));
+      });
     }
     String ownKey = transactions.execute(status -> outbox.send(idle, "kept", o -> o.keep(HOUR)));
     awaitRelay();
@@ -131,13 +130,12 @@ class OutboxActionsTest extends Fixture {
     commit(() -> outbox.send(orders, "lamp", o -> o.key("order-1").keep(HOUR)));
     rollBack(() -> outbox.job(orders, "order-1").signal("approval", new Image("wrong", 0)));
     rollBack(() -> outbox.job(orders, "order-1").cancel());
-    commit(
-        () -> {
-          outbox.job(orders, "order-1").signal("approval", new Image("ä😀", 1));
-          outbox.job(orders, "order-1").signal("note", null);
-          outbox.send(orders, "desk", o -> o.key("order-2").keep(HOUR));
-          outbox.send(orders, "sofa", o -> o.key("order-3").keep(HOUR));
-        });
+    commit(() -> {
+      outbox.job(orders, "order-1").signal("approval", new Image("ä😀", 1));
+      outbox.job(orders, "order-1").signal("note", null);
+      outbox.send(orders, "desk", o -> o.key("order-2").keep(HOUR));
+      outbox.send(orders, "sofa", o -> o.key("order-3").keep(HOUR));
+    });
     awaitRelay();
     for (String key : List.of("order-2", "order-3")) {
       eventually(() -> assertThat(orders.jobByKey(key).status().waiting()).isPresent());
@@ -156,16 +154,15 @@ class OutboxActionsTest extends Fixture {
     startShop(relay);
     var grouped =
         client.queue("grouped", String.class).create(s -> s.fifo(true).deduplicatePerGroup(true));
-    commit(
-        () -> {
-          outbox.job(idle, outbox.send(idle, "plain")).cancel();
-          outbox.send(idle, "old", o -> o.key("k").ifExists(IfExists.IGNORE));
-          outbox.job(idle, "k").cancel();
-          outbox.send(idle, "new", o -> o.key("k").ifExists(IfExists.IGNORE));
-          outbox.send(grouped, "of ada", o -> o.key("g").group("ada"));
-          outbox.send(grouped, "of bob", o -> o.key("g").group("bob"));
-          outbox.job(grouped, "g", "ada").cancel();
-        });
+    commit(() -> {
+      outbox.job(idle, outbox.send(idle, "plain")).cancel();
+      outbox.send(idle, "old", o -> o.key("k").ifExists(IfExists.IGNORE));
+      outbox.job(idle, "k").cancel();
+      outbox.send(idle, "new", o -> o.key("k").ifExists(IfExists.IGNORE));
+      outbox.send(grouped, "of ada", o -> o.key("g").group("ada"));
+      outbox.send(grouped, "of bob", o -> o.key("g").group("bob"));
+      outbox.job(grouped, "g", "ada").cancel();
+    });
     awaitRelay();
 
     assertThat(errors()).isEmpty();
@@ -184,16 +181,15 @@ class OutboxActionsTest extends Fixture {
     var late = client.queue("late", String.class);
     var fifo = client.queue("fifo", String.class).create(s -> s.fifo(true));
     fifo.send("older", o -> o.key("unsent").group("ada"));
-    commit(
-        () -> {
-          outbox.send(late, "waits", o -> o.key("late-1"));
-          outbox.job(idle, "gone").stop(null);
-          outbox.job(idle, "gone").cancel();
-          outbox.job(idle, "gone").signal("approval", 1);
-          outbox.send(idle, "passes", o -> o.key("gone"));
-          outbox.send(fifo, "lacks a group", o -> o.key("unsent"));
-          outbox.job(fifo, "unsent").cancel();
-        });
+    commit(() -> {
+      outbox.send(late, "waits", o -> o.key("late-1"));
+      outbox.job(idle, "gone").stop(null);
+      outbox.job(idle, "gone").cancel();
+      outbox.job(idle, "gone").signal("approval", 1);
+      outbox.send(idle, "passes", o -> o.key("gone"));
+      outbox.send(fifo, "lacks a group", o -> o.key("unsent"));
+      outbox.job(fifo, "unsent").cancel();
+    });
     eventually(() -> assertThat(client.find("gone")).hasSize(1));
     late.create();
     awaitRelay();
@@ -242,10 +238,8 @@ class OutboxActionsTest extends Fixture {
             "needs a key", send(o -> o.ifExists(IfExists.ONCE)),
             "at or delay", send(o -> o.at(Instant.now()).delay(HOUR)),
             "30 days", send(o -> o.keep(Duration.ofDays(31))));
-    commit(
-        () ->
-            calls.forEach(
-                (text, call) -> assertThatThrownBy(call::run).hasMessageContaining(text)));
+    commit(() ->
+        calls.forEach((text, call) -> assertThatThrownBy(call::run).hasMessageContaining(text)));
     assertThatThrownBy(() -> outbox.job(idle, "k").cancel())
         .isInstanceOf(IllegalTransactionStateException.class);
     assertThat(jdbc.queryForList("SELECT id FROM fastqueue_outbox")).isEmpty();
@@ -269,11 +263,10 @@ class OutboxActionsTest extends Fixture {
   }
 
   private void rollBack(Runnable work) {
-    transactions.executeWithoutResult(
-        status -> {
-          work.run();
-          status.setRollbackOnly();
-        });
+    transactions.executeWithoutResult(status -> {
+      work.run();
+      status.setRollbackOnly();
+    });
   }
 
   private String resultOf(String key) {

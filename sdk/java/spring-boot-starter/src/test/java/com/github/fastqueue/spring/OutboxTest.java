@@ -120,10 +120,9 @@ class OutboxTest extends Fixture {
 
     fastqueue("relay", "--postgres", postgres.url(), "--once");
     assertThat(column("SELECT body FROM fastqueue_outbox")).isEmpty();
-    eventually(
-        () ->
-            assertThat(context.getBean(Resizer.class).seen)
-                .containsExactly("gut-ä😀 ada a \"b\", {c}"));
+    eventually(() ->
+        assertThat(context.getBean(Resizer.class).seen)
+            .containsExactly("gut-ä😀 ada a \"b\", {c}"));
   }
 
   @Test
@@ -135,11 +134,10 @@ class OutboxTest extends Fixture {
     var texts = context.getBean(FastQueue.class).textQueue(name);
     String key =
         transactions(context)
-            .execute(
-                status ->
-                    context
-                        .getBean(FastQueueOutbox.class)
-                        .send(texts, "later", o -> o.delay(Duration.ofHours(1))));
+            .execute(status ->
+                context
+                    .getBean(FastQueueOutbox.class)
+                    .send(texts, "later", o -> o.delay(Duration.ofHours(1))));
     fastqueue("relay", "--postgres", postgres.url(), "--table", "shop.Jobs", "--once");
     assertThat(queue.jobByKey(key).status().state()).isEqualTo(JobStatus.State.DELAYED);
   }
@@ -191,11 +189,9 @@ class OutboxTest extends Fixture {
           }
         };
     Throwable error =
-        catchThrowable(
-            () ->
-                own.executeWithoutResult(
-                    status ->
-                        TransactionSynchronizationManager.registerSynchronization(callbacks)));
+        catchThrowable(() ->
+            own.executeWithoutResult(
+                status -> TransactionSynchronizationManager.registerSynchronization(callbacks)));
     assertThat(column("SELECT body FROM fastqueue_outbox")).containsExactly("before", "own");
     assertThat(error).isInstanceOf(IllegalTransactionStateException.class);
   }
@@ -221,14 +217,12 @@ class OutboxTest extends Fixture {
           }
         };
     Throwable failure =
-        catchThrowable(
-            () ->
-                transactions(context)
-                    .executeWithoutResult(
-                        status -> {
-                          TransactionSynchronizationManager.registerSynchronization(callbacks);
-                          assertThat(end).isNotEqualTo("rollback");
-                        }));
+        catchThrowable(() ->
+            transactions(context)
+                .executeWithoutResult(status -> {
+                  TransactionSynchronizationManager.registerSynchronization(callbacks);
+                  assertThat(end).isNotEqualTo("rollback");
+                }));
     assertThat(failure == null).isEqualTo(end.equals("commit"));
     assertThat(errors).singleElement().isInstanceOf(IllegalTransactionStateException.class);
   }
@@ -239,12 +233,11 @@ class OutboxTest extends Fixture {
     var context = start(Database.class);
     var outbox = context.getBean(FastQueueOutbox.class);
     var other = new TransactionTemplate(new DataSourceTransactionManager(jdbc.getDataSource()));
-    other.executeWithoutResult(
-        status -> {
-          new JdbcTemplate(context.getBean(DataSource.class)).execute("SELECT 1");
-          assertThatThrownBy(() -> outbox.send(queue, "lost"))
-              .isInstanceOf(IllegalTransactionStateException.class);
-        });
+    other.executeWithoutResult(status -> {
+      new JdbcTemplate(context.getBean(DataSource.class)).execute("SELECT 1");
+      assertThatThrownBy(() -> outbox.send(queue, "lost"))
+          .isInstanceOf(IllegalTransactionStateException.class);
+    });
     transactions(context)
         .executeWithoutResult(own -> other.executeWithoutResult(s -> outbox.send(queue, "kept")));
     assertThat(column("SELECT body FROM fastqueue_outbox")).containsExactly("kept");
@@ -339,12 +332,11 @@ class OutboxTest extends Fixture {
         .hasMessage("negative width");
     uploads.save(client.queue("missing", Image.class), new Image("rejected", 1));
     uploads.save(images, new Image("good", 1));
-    eventually(
-        () -> {
-          assertThat(context.getBean(Resizer.class).seen).containsExactly("good ada a \"b\", {c}");
-          assertThat(column("SELECT body FROM fastqueue_outbox WHERE error IS NULL"))
-              .containsExactly("foreign");
-        });
+    eventually(() -> {
+      assertThat(context.getBean(Resizer.class).seen).containsExactly("good ada a \"b\", {c}");
+      assertThat(column("SELECT body FROM fastqueue_outbox WHERE error IS NULL"))
+          .containsExactly("foreign");
+    });
     assertThat(column("SELECT error FROM fastqueue_outbox WHERE queue = 'missing'"))
         .singleElement()
         .asString()

@@ -94,12 +94,11 @@ class PayloadTest extends Fixture {
             "[1]", "does not fit",
             "{\"path\":\"a\"} {}", "does not fit",
             "null", "must not be null")
-        .forEach(
-            (body, reason) -> {
-              var job = queue.send(body);
-              assertThat(reasonOfDeath(job)).startsWith("invalid_payload: ").contains(reason);
-              assertThat(job.status().errors()).hasSize(1);
-            });
+        .forEach((body, reason) -> {
+          var job = queue.send(body);
+          assertThat(reasonOfDeath(job)).startsWith("invalid_payload: ").contains(reason);
+          assertThat(job.status().errors()).hasSize(1);
+        });
     assertThat(run("{\"file\":\"a\",\"newer\":1,\"preview\":{\"other\":1}}")).isEqualTo("\"a\"");
   }
 

@@ -107,11 +107,10 @@ class SafeRulesTest extends Fixture {
             "the field item_count instead of itemCount",
             "{'AmountCents': 5, 'lines': []}",
             "")
-        .forEach(
-            (json, reason) ->
-                assertThat(reasonOfDeath(queue.send(json.replace('\'', '"'))))
-                    .startsWith("invalid_payload:")
-                    .contains(reason));
+        .forEach((json, reason) ->
+            assertThat(reasonOfDeath(queue.send(json.replace('\'', '"'))))
+                .startsWith("invalid_payload:")
+                .contains(reason));
     String harmless = "{'amountCents': 5.0, 'amount_cents': 5, 'gift_note': 'a', 'other': 1.5}";
     assertThat(run(harmless.replace('\'', '"'))).isEqualTo("5");
   }

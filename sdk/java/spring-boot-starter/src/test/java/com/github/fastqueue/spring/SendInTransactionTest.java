@@ -143,13 +143,11 @@ class SendInTransactionTest extends Fixture {
   @Test
   void newTransactionAfterACommitCountsAgain() {
     var refusals = new CopyOnWriteArrayList<Throwable>();
-    afterCommit(
-        () ->
-            service.writeAlone(
-                () -> {
-                  refusals.add(catchThrowable(() -> jobs.send("early")));
-                  jobs.sendOnCommit("late");
-                }));
+    afterCommit(() ->
+        service.writeAlone(() -> {
+          refusals.add(catchThrowable(() -> jobs.send("early")));
+          jobs.sendOnCommit("late");
+        }));
     assertThat(refusals).hasSize(2).hasOnlyElementsOfType(InTransactionException.class);
     assertThat(taken()).containsExactly("late", "late");
   }
@@ -157,16 +155,15 @@ class SendInTransactionTest extends Fixture {
   @Test
   void sendOnCommitFollowsItsTransaction() {
     rollBack(() -> jobs.sendOnCommit("rolled back"));
-    service.write(
-        () -> {
-          jobs.sendOnCommit("first");
-          assertThatThrownBy(() -> service.writeNested(failing(() -> jobs.sendOnCommit("nested"))))
-              .hasMessage("undo");
-          jobs.sendOnCommit("second");
-          assertThatThrownBy(() -> jobs.sendOnCommit("bad", o -> o.priority(99)))
-              .isInstanceOf(FastQueueException.Invalid.class);
-          assertThat(queue.details()).containsEntry("message_count", 0L);
-        });
+    service.write(() -> {
+      jobs.sendOnCommit("first");
+      assertThatThrownBy(() -> service.writeNested(failing(() -> jobs.sendOnCommit("nested"))))
+          .hasMessage("undo");
+      jobs.sendOnCommit("second");
+      assertThatThrownBy(() -> jobs.sendOnCommit("bad", o -> o.priority(99)))
+          .isInstanceOf(FastQueueException.Invalid.class);
+      assertThat(queue.details()).containsEntry("message_count", 0L);
+    });
     jobs.sendOnCommit("without a transaction");
     assertThat(taken()).containsExactly("first", "second", "without a transaction");
     assertThatThrownBy(() -> queue.sendOnCommit("a")).hasMessageContaining("bean of Spring");

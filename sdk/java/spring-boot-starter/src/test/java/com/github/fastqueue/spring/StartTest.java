@@ -125,10 +125,8 @@ class StartTest extends Fixture {
             IsRetried.class, "Let the queue retry it",
             OnlySchedule.class, "also needs @FastQueueListener",
             MissingProperty.class, "${missing}")
-        .forEach(
-            (type, problem) ->
-                assertThat(startFails(type))
-                    .contains(type.getName() + ".run is not valid", problem));
+        .forEach((type, problem) ->
+            assertThat(startFails(type)).contains(type.getName() + ".run is not valid", problem));
   }
 
   @Test
@@ -138,9 +136,8 @@ class StartTest extends Fixture {
             ReturnsFunction.class, "returns a function",
             Replies.class, "Use job.send",
             IsLocked.class, "without running it")
-        .forEach(
-            (type, problem) ->
-                assertThat(startFails(type)).contains(type.getName() + ".run", problem));
+        .forEach((type, problem) ->
+            assertThat(startFails(type)).contains(type.getName() + ".run", problem));
   }
 
   @ParameterizedTest
@@ -218,10 +215,9 @@ class StartTest extends Fixture {
         .contains("Good.twice cannot start", "is a topic");
     assertThat(NODE.client().textQueue("new-" + name).details())
         .containsEntry("name", "new-" + name);
-    eventually(
-        () ->
-            assertThat(Thread.getAllStackTraces().keySet())
-                .noneMatch(t -> t.getName().equals("fastqueue-listener-new-" + name)));
+    eventually(() ->
+        assertThat(Thread.getAllStackTraces().keySet())
+            .noneMatch(t -> t.getName().equals("fastqueue-listener-new-" + name)));
   }
 
   @Test
@@ -270,11 +266,10 @@ class StartTest extends Fixture {
       assertThat(all)
           .filteredOn(property -> !retired.contains((String) property.get("name")))
           .hasSizeGreaterThan(9)
-          .allSatisfy(
-              property -> {
-                assertThat(property).containsKey("description");
-                assertThat(guide).contains("`" + property.get("name") + "`");
-              });
+          .allSatisfy(property -> {
+            assertThat(property).containsKey("description");
+            assertThat(guide).contains("`" + property.get("name") + "`");
+          });
     }
   }
 }

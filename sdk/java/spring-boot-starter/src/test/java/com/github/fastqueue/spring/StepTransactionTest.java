@@ -45,12 +45,11 @@ class StepTransactionTest extends Fixture {
                   LockSupport.parkNanos(1_000_000);
                 }
               };
-          assertThatThrownBy(
-                  () ->
-                      job.step(
-                          "slow",
-                          () -> commit(slow),
-                          o -> o.timeout(Duration.ofSeconds(1)).attempts(1)))
+          assertThatThrownBy(() ->
+                  job.step(
+                      "slow",
+                      () -> commit(slow),
+                      o -> o.timeout(Duration.ofSeconds(1)).attempts(1)))
               .isInstanceOf(StepFailed.class)
               .hasMessageContaining("timeout:");
           commit(() -> job.send(next, "undo"));

@@ -214,11 +214,10 @@ class StopTest extends Fixture {
     var prices = NODE.client().textQueue("prices").create(s -> s.topic(true));
     var context = start(Cache.class);
     assertThat(context.getBean(JobQueue.class).delete()).isTrue();
-    eventually(
-        () -> {
-          prices.send("1");
-          assertThat(context.getBean(Cache.class).cleared.tryAcquire()).isTrue();
-        });
+    eventually(() -> {
+      prices.send("1");
+      assertThat(context.getBean(Cache.class).cleared.tryAcquire()).isTrue();
+    });
     context.stop();
     assertThat(context.getBean(JobQueue.class).delete()).isTrue();
     context.start();

@@ -233,10 +233,9 @@ class TransactionTest extends Fixture {
             "Switch its visibility",
             IsStatic.class,
             "remove static")
-        .forEach(
-            (type, problem) ->
-                assertThat(startFails(Subclasses.class, Manager.class, type))
-                    .contains(".run is not valid", problem));
+        .forEach((type, problem) ->
+            assertThat(startFails(Subclasses.class, Manager.class, type))
+                .contains(".run is not valid", problem));
   }
 
   /** Throws a checked exception without declaring it, as Kotlin and Lombok do. */

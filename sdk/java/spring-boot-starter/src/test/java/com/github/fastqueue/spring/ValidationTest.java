@@ -71,15 +71,14 @@ class ValidationTest extends Fixture {
             "ITEM");
     bodies.keySet().forEach(form -> create(name + "-" + form, 1));
     var client = start(LocalValidatorFactoryBean.class, Forms.class).getBean(FastQueue.class);
-    bodies.forEach(
-        (form, pattern) -> {
-          var jobs = client.textQueue(name + "-" + form);
-          String body = pattern.replace("ITEM", item);
-          assertThat(jobs.send(body.replace("N", "1")).result(PATIENCE)).isEmpty();
-          assertThat(reasonOfDeath(jobs.send(body.replace("N", "-1"))))
-              .startsWith("invalid_payload: ")
-              .contains("count ");
-        });
+    bodies.forEach((form, pattern) -> {
+      var jobs = client.textQueue(name + "-" + form);
+      String body = pattern.replace("ITEM", item);
+      assertThat(jobs.send(body.replace("N", "1")).result(PATIENCE)).isEmpty();
+      assertThat(reasonOfDeath(jobs.send(body.replace("N", "-1"))))
+          .startsWith("invalid_payload: ")
+          .contains("count ");
+    });
   }
 
   /** Bean Validation forbids an overriding method to add constraints. */

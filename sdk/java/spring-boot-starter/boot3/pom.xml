@@ -7,13 +7,11 @@
     <version>${revision}</version>
     <relativePath>../..</relativePath>
   </parent>
-  <artifactId>fastqueue-boot4-tests</artifactId>
+  <artifactId>fastqueue-boot3-tests</artifactId>
   <packaging>pom</packaging>
-  <description>Runs the compiled starter and its tests with Spring Boot 4.</description>
+  <description>Runs the compiled starter and its tests with Spring Boot 3.</description>
 
   <properties>
-    <!-- With Java 21 or newer, the tests also use virtual threads. -->
-    <boot4.java>${java.home}/bin/java</boot4.java>
     <maven.install.skip>true</maven.install.skip>
   </properties>
 
@@ -22,7 +20,7 @@
       <dependency>
         <groupId>org.springframework.boot</groupId>
         <artifactId>spring-boot-dependencies</artifactId>
-        <version>4.2.0</version>
+        <version>${boot3.version}</version>
         <type>pom</type>
         <scope>import</scope>
       </dependency>
@@ -49,11 +47,6 @@
     <dependency>
       <groupId>org.springframework.boot</groupId>
       <artifactId>spring-boot-starter-test</artifactId>
-      <scope>test</scope>
-    </dependency>
-    <dependency>
-      <groupId>org.springframework.boot</groupId>
-      <artifactId>spring-boot-micrometer-tracing-opentelemetry</artifactId>
       <scope>test</scope>
     </dependency>
     <dependency>
@@ -98,10 +91,8 @@
               <groups>any() | none()</groups>
               <excludes>
                 <exclude>**/FullHeapTest</exclude>
-                <exclude>**/Jackson2Test</exclude>
                 <exclude>**/*$*</exclude>
               </excludes>
-              <jvm>${boot4.java}</jvm>
               <systemPropertyVariables>
                 <fastqueue.guide>${project.basedir}/../../../../docs/java.md</fastqueue.guide>
               </systemPropertyVariables>
