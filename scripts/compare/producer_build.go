@@ -72,6 +72,6 @@ func (b producerBuild) java(ctx context.Context) ([]string, error) {
 	}
 	classPath := b.out + ":" + strings.TrimSpace(string(jars))
 	return []string{"java", "-cp", classPath, "Producers"}, runAll(ctx,
-		[]string{"javac", "-J-XX:TieredStopAtLevel=1", "-encoding", "UTF-8", "-cp", classPath, "-d", b.out,
+		[]string{"javac", "-J-XX:TieredStopAtLevel=1", "-cp", classPath, "-d", b.out,
 			"-sourcepath", project + "/src/main/java", b.program("java/Producers.java")})
 }

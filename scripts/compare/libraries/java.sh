@@ -17,7 +17,7 @@ install() {
   "$tree/sdk/java/check.sh" install
   if [[ $here/java/pom.xml -nt $built/jars ]]; then
     rm -rf "$built/jars"
-    mvn --quiet --batch-mode --file "$here/java" org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies -DoutputDirectory="$built/jars"
+    mvn --quiet --batch-mode --file "$here/java" org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies -DoutputDirectory="$built/jars"
   fi
   javac -d "$built/classes" "$here"/java/*.java
 }

@@ -4,8 +4,7 @@
   <artifactId>sdk-test</artifactId>
   <version>1</version>
   <properties>
-    <maven.compiler.source>17</maven.compiler.source>
-    <maven.compiler.target>17</maven.compiler.target>
+    <maven.compiler.release>25</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <exec.cleanupDaemonThreads>false</exec.cleanupDaemonThreads>
   </properties>
@@ -13,7 +12,7 @@
     <dependency>
       <groupId>software.amazon.awssdk</groupId>
       <artifactId>sqs</artifactId>
-      <version>2.59.7</version>
+      <version>2.61.10</version>
     </dependency>
   </dependencies>
 </project>

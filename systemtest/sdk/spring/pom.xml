@@ -4,8 +4,7 @@
   <artifactId>spring-test</artifactId>
   <version>1</version>
   <properties>
-    <maven.compiler.source>17</maven.compiler.source>
-    <maven.compiler.target>17</maven.compiler.target>
+    <maven.compiler.release>25</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <exec.cleanupDaemonThreads>false</exec.cleanupDaemonThreads>
   </properties>
@@ -13,7 +12,7 @@
     <dependency>
       <groupId>io.awspring.cloud</groupId>
       <artifactId>spring-cloud-aws-starter-sqs</artifactId>
-      <version>3.4.0</version>
+      <version>4.1.0</version>
     </dependency>
   </dependencies>
 </project>

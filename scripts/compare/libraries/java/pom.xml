@@ -9,7 +9,7 @@
     <dependency>
       <groupId>org.jobrunr</groupId>
       <artifactId>jobrunr</artifactId>
-      <version>9.0.1</version>
+      <version>9.1.1</version>
     </dependency>
     <dependency>
       <groupId>com.google.code.gson</groupId>
@@ -24,7 +24,7 @@
     <dependency>
       <groupId>org.postgresql</groupId>
       <artifactId>postgresql</artifactId>
-      <version>42.7.14</version>
+      <version>42.7.15</version>
     </dependency>
   </dependencies>
 </project>
