@@ -47,7 +47,6 @@ updates:
     directories:
       - /scripts/compare/libraries/java
       - /sdk/java
-      - /sdk/java/spring-boot-starter/boot4
       - /systemtest/sdk/java
       - /systemtest/sdk/spring
     schedule: {interval: monthly}

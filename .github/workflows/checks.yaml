@@ -23,7 +23,8 @@ jobs:
       - uses: actions/setup-python@v6
         with: {python-version: '3.15'}
       - uses: actions/setup-java@v5
-        with: {distribution: temurin, java-version: 17, cache: maven} # likewise
+        with: {distribution: temurin, java-version: 25, cache: maven}
+      - uses: ./.github/actions/maven
       - run: .ci/run
   macos:
     runs-on: macos-15
@@ -66,6 +67,9 @@ jobs:
         with: {node-version: 26}
       - uses: actions/setup-python@v6
         with: {python-version: '3.15'}
+      - uses: actions/setup-java@v5
+        with: {distribution: temurin, java-version: 25}
+      - uses: ./.github/actions/maven
       - uses: mamba-org/setup-micromamba@v3 # for the S3 server of the tests
       # Some tests mount file systems and create network namespaces, which needs root.
       - run: |

@@ -21,7 +21,8 @@ jobs:
       - uses: actions/setup-python@v6
         with: {python-version: '3.15'}
       - uses: actions/setup-java@v5
-        with: {distribution: temurin, java-version: 17}
+        with: {distribution: temurin, java-version: 25}
+      - uses: ./.github/actions/maven
       - uses: mamba-org/setup-micromamba@v3
         with: {environment-name: release, create-args: kubernetes-helm=4.2.0}
       - id: name # registries accept only lower case

@@ -109,7 +109,7 @@ need_node() {
 
 need_java() {
   need javac:default-jdk-headless mvn:maven
-  javac --release 17 --version >/dev/null 2>&1 || { echo "$(javac -version 2>&1) is too old: install a JDK of version 17 or newer" >&2; return 1; }
+  javac --release 25 --version >/dev/null 2>&1 || { echo "$(javac -version 2>&1) is too old: install a JDK of version 25 or newer from https://adoptium.net" >&2; return 1; }
 }
 
 # The tests of the worker contract run a worker of each library.

@@ -182,7 +182,7 @@ step_system_slow() {
   system_tests . "$own_step_names" "${own_step_folders[@]/#/:!}"
 }
 
-# Installs the jars of a release in a project outside the checkout, and runs docs/java.md with Spring Boot 3 and 4.
+# Installs the jars of a release in a project outside the checkout, and runs docs/java.md with JDBC and with JPA.
 step_spring() {
   locked need_java
   locked need_postgresql
