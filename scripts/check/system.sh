@@ -240,7 +240,8 @@ step_soak() {
 }
 
 step_sdk() {
-  locked need curl haproxy node:nodejs npm mvn:maven,default-jdk-headless
+  locked need curl haproxy node:nodejs npm
+  locked need_java
   locked need_python
   systemtest/sdk/test.sh
 }
