@@ -65,7 +65,9 @@ func (c *Client) UnscheduleFor(ctx context.Context, queue, id string) (existed b
 }
 
 // ScheduleFilter selects customer schedules. A filter with an empty value is an error.
-type ScheduleFilter struct{ parameter, value string }
+type ScheduleFilter struct {
+	parameter, value string // They form one pair of the URL's query.
+}
 
 // ScheduleID selects the customer schedule with an ID.
 func ScheduleID(id string) ScheduleFilter { return ScheduleFilter{"id", id} }

@@ -37,7 +37,7 @@ func mayHaveLoss(text []byte) bool {
 			return true
 		}
 	}
-	return bytes.Contains(text, []byte(`\ufffd`)) || bytes.Contains(text, []byte("{}"))
+	return bytes.Contains(text, []byte("\ufffd")) || bytes.Contains(text, []byte("{}"))
 }
 
 // StepLoss returns an error if JSON changes the value of a step, whose reader has the same type.
