@@ -87,7 +87,7 @@ func (e *Embedded) Obstacle(ctx context.Context) string {
 	progress, err := r.round(ctx)
 	if err != nil {
 		r.disconnect()
-		if ctx.Err() == nil { // the timeout is not the cause
+		if !isOver(ctx) { // the timeout is not the cause
 			e.failure = fmt.Sprintf("the relay cannot read the outbox: %v. Correct that", withAdvice(err))
 		}
 		_ = cli.PauseFor(ctx, pollInterval)
@@ -99,4 +99,10 @@ func (e *Embedded) Obstacle(ctx context.Context) string {
 		return stillSends
 	}
 	return ""
+}
+
+// isOver also looks at the deadline, because a dial can fail at that time before ctx has an error.
+func isOver(ctx context.Context) bool {
+	deadline, hasDeadline := ctx.Deadline()
+	return ctx.Err() != nil || hasDeadline && !time.Now().Before(deadline)
 }
