@@ -23,5 +23,5 @@ mvn --batch-mode --quiet --activate-profiles release -Dmaven.test.skip --project
 for module in "${modules[@]}"; do
   name=fastqueue-$module-$version
   install --mode=644 "$module/target/$name"{,-sources,-javadoc}.jar "$out"
-  install --mode=644 "$module/.flattened-pom.xml" "$out/$name.pom"
+  install --mode=644 "$module/target/.flattened-pom.xml" "$out/$name.pom"
 done
