@@ -129,7 +129,7 @@ func TestUnclearPeeksAndNamesAreRejected(t *testing.T) {
 		`PeekMessage","Filter":{}`:                                                       `Filter must have a condition: State, MessageGroupId, Worker, Error, Attributes, Text, MinAttempts, SentBefore, SentAfter, Set, WaitName, SinceBefore, SinceAfter, MoreTexts. {"State": "any"} selects all messages.`,
 		`PeekMessage","Filter":{"Attributes":{}}`:                                        `Filter must have a condition: State, MessageGroupId, Worker, Error, Attributes, Text, MinAttempts, SentBefore, SentAfter, Set, WaitName, SinceBefore, SinceAfter, MoreTexts. {"State": "any"} selects all messages.`,
 		`PeekMessage","Filter":{"Error":""}`:                                             "Filter.Error must be a string that is not empty.",
-		`PeekMessage","Filter":{"State":"visible"}`:                                      "Filter.State must be ready, delayed, leased, dead, done, cancelled, expired, finished or any.",
+		`PeekMessage","Filter":{"State":"visible"}`:                                      "Filter.State must be ready, delayed, leased, dead, done, cancelled, expired, finished, open or any.",
 		`PeekMessage","Filter":{"Colour":"red"}`:                                         "Filter.Colour is not a field of this request. Allowed fields: State, MessageGroupId, Worker, Error, Attributes, Text, MinAttempts, SentBefore, SentAfter, Set, WaitName, SinceBefore, SinceAfter, MoreTexts.",
 		`PeekMessage","Filter":{"MinAttempts":0}`:                                        "Filter.MinAttempts must be a whole number from 1 to 2147483647.",
 		`PeekMessage","Filter":{"SentBefore":"1h"}`:                                      "Filter.SentBefore must be a time such as 2026-12-17T03:15:00Z.",

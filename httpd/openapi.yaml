@@ -3526,7 +3526,7 @@ components:
          keep_finished, max_finished, fresh_attempts, topic, topics, delete_when_idle, tags,
          sqs_attributes, on_dead, limiter, limited_by, interruptible, max_schedules, labels,
          ready, leased, delayed, dead, finished, waiting, oldest_message_age, created, modified,
-         bytes, finished_bytes, stalled, held_back, demand]
+         bytes, finished_bytes, stalled, held_back, demand, schedules]
       properties:
         name: {type: string}
         message_count: {type: integer, description: The number of messages in all states.}

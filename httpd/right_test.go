@@ -81,7 +81,7 @@ var permissions = []permission{
 	{"GET /v1/queues/:name/workers", "look q", "", allowed},
 	{"GET /v1/workers", "look q", "", known},
 	{"GET /v1/jobs", "receive q", "", known},
-	{"POST /v1/erasures", "manage p", `{"group":"g","prefix":"p"}`, allowed},
+	{"POST /v1/erasures", "manage *", `{"group":"g","prefix":"p"}`, allowed},
 
 	{"GET /v1/quotas", "look q", "", known},
 	{"PATCH /v1/quotas/:prefix", "admin", `{"max_bytes":5}`, allowed},

@@ -72,7 +72,7 @@ func findOf(p parameters) (*fsmpb.FindJobs, error) {
 
 // searchJobs returns or counts one page of the jobs that match a filter.
 func (s *Server) searchJobs(r *request) (any, error) {
-	p, err := r.parameters("filter", "group", "prefix", "queue", "limit", "count", "after")
+	p, err := r.parameters("filter", "group", "prefix", "queue", "limit", "count", "after", "key", "id") // an error lists all of them
 	if err != nil {
 		return nil, err
 	}

@@ -31,13 +31,15 @@ func TestFlagsOfAllQueueSettings(t *testing.T) {
 	s.OK(strings.Fields("queue create q --max-length 5 --visibility-timeout 0 --max-attempts 3 --retry-delay 0 --max-retry-delay 2m --delay 5 " +
 		"--retention 7d --wait-time 3 --max-message-bytes 2KiB --max-leased 9 --max-leased-per-group 2 --max-per-second 7 --fifo " +
 		"--max-per-period 100 --max-per-period-per-group 10 --rate-period 1h --fresh-attempts " +
-		"--deduplication-window 0 --deduplicate-content --deduplicate-per-group --keep-finished 1h --max-finished 8 --tag team=payments --tag owner=ada")...)
+		"--deduplication-window 0 --deduplicate-content --deduplicate-per-group --keep-finished 1h --max-finished 8 --tag team=payments --tag owner=ada " +
+		"--labels order,group --max-schedules 6")...)
 	want := client.QueueDetails{
 		Queue:       client.Queue{Name: "q", MaxLength: 5},
 		MaxAttempts: 3, MaxRetryDelay: 120, Delay: 5, Retention: 7 * 86400, WaitTime: 3, MaxMessageBytes: 2048,
 		MaxLeased: 9, MaxLeasedPerGroup: 2, MaxPerSecond: 7, FIFO: true, DeduplicateContent: true, DeduplicatePerGroup: true,
 		MaxPerPeriod: 100, MaxPerPeriodPerGroup: 10, RatePeriod: 3600, FreshAttempts: true, Edition: 2,
 		KeepFinished: 3600, MaxFinished: 8, Tags: map[string]string{"team": "payments", "owner": "ada"}, Topics: []string{},
+		Labels: []string{"group", "order"}, MaxSchedules: 6,
 	}
 	check := func() {
 		t.Helper()
