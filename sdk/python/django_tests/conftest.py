@@ -7,6 +7,7 @@ import shutil
 import subprocess
 import sys
 import time
+import urllib.error
 import urllib.request
 import uuid
 from pathlib import Path
@@ -46,6 +47,8 @@ def http(url, fields=None, token="none"):
             return json.load(response)
     except OSError as error:
         print(url, error)
+        if isinstance(error, urllib.error.HTTPError):
+            error.close()
         return None
 
 
