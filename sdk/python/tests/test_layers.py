@@ -11,8 +11,8 @@ WORKER = ("_app/", "_children/", "_engine/", "_net/_stream.py", "_worker.py")
 
 
 def imports(node: ast.AST, file: Path) -> Iterator[Path]:
-    """Yields the library's files that a file imports, other than for the type checker."""
-    if isinstance(node, ast.ImportFrom):
+    """Yields the library's files that a file imports, other than for its hints."""
+    if isinstance(node, ast.ImportFrom) and not node.is_lazy:
         base = file.parents[node.level - 1] if node.level else SOURCE.parent
         module = base.joinpath(*(node.module or "").split("."))
         paths = [module, *(module / one.name for one in node.names)]
