@@ -5,7 +5,7 @@ import time
 from unittest.mock import Mock
 
 import pytest
-from conftest import PATIENCE
+from conftest import PATIENCE, eventually
 
 from fastqueue import Client, InvalidError, Worker
 from fastqueue._engine._share import Share
@@ -79,18 +79,26 @@ def test_jobs_that_lend_all_slots_leave_a_thread_for_the_full_queue(queues):
 
 @pytest.mark.parametrize(("order", "wanted"), [("turns", "acacac"), ("added", "aaaccc")])
 def test_order_without_fetching_for_a_slot_that_is_taken(queues, order, wanted, monkeypatch):
-    monkeypatch.setattr("fastqueue._engine._share._SOON", 0.2)  # also a busy machine delivers in time
-    ran, leased = [], []
+    ran, fetched, members, plan = [], [], {}, Share._plan
+
+    def plan_patiently(share, now):
+        """Waits for a queue that has jobs, however late a busy machine delivers them."""
+        for member, offer in share._offers.items():
+            members[member.queue] = member
+            if member.queue != "b" and member.delivered < 3 and offer.size > 0:
+                offer.since = now
+        plan(share, now)
 
     def handle(job):
         ran.append(job.queue)
-        time.sleep(0.11)
-        leased.append(sum(queue.details()["leased"] for queue in queues))
+        eventually(lambda: members[job.queue].load()[2] == 0)  # a job that has just begun counts as short, which allows a prefetch
+        fetched.append(6 - sum(queue.details()["ready"] for queue in queues))
 
+    monkeypatch.setattr(Share, "_plan", plan_patiently)
     for queue in queues[::2]:
         queue.send_many(range(3))
     run(queues, handle, concurrency=1, order=order)
-    assert ("".join(ran), set(leased)) == (wanted, {1})
+    assert ("".join(ran), fetched) == (wanted, [1, 2, 3, 4, 5, 6])
 
 
 def test_short_jobs_of_one_queue_do_not_starve_another(queues):
