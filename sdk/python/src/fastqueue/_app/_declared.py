@@ -44,13 +44,14 @@ class _PlainQueue[In, Out](Queue[In, Out]):
 
 
 class Declared[In, Out](QueueCalls[In, Out]):
+    queue: Queue[In, Out]
+    """The queue at the lower level. It adds no key or group, and creates nothing by itself."""
     _function: Callable[[Job[In]], Any] | None = None
     _is_remote = False
 
     def __init__(self, app: App, name: str, given: Mapping[str, Any], types: Callable[[], tuple[object, object]]) -> None:
         self.name = checked_name("queue", name)
-        self.queue: Queue[In, Out] = _PlainQueue(self)
-        """The queue at the lower level. It adds no key or group, and creates nothing by itself."""
+        self.queue = _PlainQueue(self)
         self._app, self._given, self._types = app, given, types
         self._settings: dict[str, Any] = {}  # Only the declared ones, as the API takes them.
         watch_sessions()
