@@ -15,6 +15,8 @@ type intendedBreak struct {
 	// findings has the beginnings of what the comparisons report, by the name of their test. It is
 	// empty for a break that no comparison sees.
 	findings map[string][]string
+	// was is a part of an output in the release's guides, for which today's libraries print is.
+	was, is string
 }
 
 // The tests that have findings.
@@ -124,7 +126,10 @@ var intendedBreaks = []intendedBreak{
 			chartTest: {"Pod fastqueue-restore .containers[restore].args[] = --paused"}, // now the default
 		},
 	},
-	{changelog: "A set's `jobs` yields the members in the order of their sends"},
+	{
+		changelog: "A set's `jobs` yields the members in the order of their sends",
+		was:       "small-b.png\nsmall-a.png", is: "small-a.png\nsmall-b.png",
+	},
 	{changelog: "`find --group` also lists finished jobs"},
 	{changelog: "An edit no longer starts a scheduled or snoozed job"},
 	{changelog: "A stop no longer cancels a compensation"},

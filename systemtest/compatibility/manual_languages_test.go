@@ -26,7 +26,7 @@ func TestSystemManualInPython(t *testing.T) {
 
 		r.save("first.py", releasedCode(t, "README.md", "python")[0])
 		r.prints("python first.py", "Hello, Ada!")
-		all := guideSnippets(t, "python")
+		all := r.guideSnippets("python")
 		for i, s := range all {
 			r.save(fmt.Sprintf("snippet%d.py", i), s.code)
 		}
@@ -61,7 +61,7 @@ func TestSystemManualInTypeScript(t *testing.T) {
 		r.run(fmt.Sprintf("mkdir node_modules; ln -s %s node_modules/fastqueue; ln -s %s/{@types,zod,vitest} node_modules",
 			typeScriptPackage(t, r.source), tools))
 		r.save("first.mts", releasedCode(t, "docs/first-job.md", "ts")[0])
-		all := guideSnippets(t, "ts")
+		all := r.guideSnippets("ts")
 		for i, s := range all {
 			r.save(fmt.Sprintf("snippet%d.mts", i), s.code)
 		}
@@ -145,7 +145,7 @@ func TestSystemManualInGo(t *testing.T) {
 		buildGo(t, r.source, r.dir+"/first", r.dir+"/first.go")
 		r.prints("./first", "Hello, Ada!")
 
-		all, cases := guideSnippets(t, "go"), ""
+		all, cases := r.guideSnippets("go"), ""
 		for i, s := range all {
 			cases += fmt.Sprintf("case \"%d\":\n//line %s:1\n%s\n", i, s.page, s.code)
 		}
@@ -228,7 +228,7 @@ func TestSystemManualInJava(t *testing.T) {
 	t.Parallel()
 	withBothLibraries(t, func(r *reader) {
 		t := r.T
-		all := guideSnippets(t, "java")
+		all := r.guideSnippets("java")
 		var classes []string
 		r.save("Snippets.java", readFile(t, releasedSource(t), "systemtest/manual/testdata/Snippets.java"))
 		for _, s := range all {

@@ -66,7 +66,8 @@ func guidePages(t *testing.T) (pages []string) {
 }
 
 // guideSnippets returns each program of a language after which its guide shows an output.
-func guideSnippets(t *testing.T, language string) (all []snippet) {
+func (r *reader) guideSnippets(language string) (all []snippet) {
+	t := r.T
 	for _, page := range guidePages(t) {
 		code := ""
 		for _, b := range releasedBlocks(t, page) {
@@ -75,7 +76,7 @@ func guideSnippets(t *testing.T, language string) (all []snippet) {
 				code = b.Text
 			case slices.Contains(allLanguages, b.Language):
 			case b.Language == "text" && code != "":
-				all = append(all, snippet{page, code, b.Text, page == "docs/workflow-patterns.md"})
+				all = append(all, snippet{page, code, r.intendedOutput(b.Text), page == "docs/workflow-patterns.md"})
 				fallthrough
 			default:
 				code = ""
@@ -86,6 +87,16 @@ func guideSnippets(t *testing.T, language string) (all []snippet) {
 		t.Fatalf("the guides have only %d examples in %s", len(all), language)
 	}
 	return all
+}
+
+// intendedOutput returns what the reader's libraries must print for an output of the release's guides.
+func (r *reader) intendedOutput(text string) string {
+	for _, b := range intendedBreaks {
+		if b.was != "" && r.hasTodaysLibraries() {
+			text = strings.ReplaceAll(text, b.was, b.is)
+		}
+	}
+	return text
 }
 
 // reader has a node of today, a folder, and a shell that uses the libraries in source.
