@@ -21,7 +21,8 @@ const applicationsGuide = "docs/celery.md"
 func TestSystemCeleryApplications(t *testing.T) {
 	t.Parallel()
 	project := t.TempDir()
-	pipInstall(t, project, "--requirement", repository+"/systemtest/libraries/testdata/packaged/requirements.txt")
+	// celery-exporter declares a Python below 3.13, but has no compiled code.
+	pipInstall(t, project, "--ignore-requires-python", "--requirement", repository+"/systemtest/libraries/testdata/packaged/requirements.txt")
 	r := openTerminal(t, startCluster(t, harness.Program(t), 1), project+"/venv", applicationsGuide)
 	r.write("vendor.py", harness.ReadText(t, "testdata/packaged/vendor.py"))
 	r.write("cli.py", "from src.cli import cli\ncli()") // the exporter's package has no script
