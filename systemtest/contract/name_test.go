@@ -17,8 +17,8 @@ func TestSystemWorkerNameHasTheRelease(t *testing.T) {
 	runChecks(t,
 		nameEnds("blank", " \t\x01\n", ""),
 		nameEnds("bad characters", " \x1b v1\xff\"2\n@\\/3\x7f \n", `@v1"2@\/3`),
-		nameEnds("too long", hash+hash+hash+hash, "@"+hash),
-		nameEnds("cut within a character", hash[:38]+"€", "@"+hash[:38]),
+		nameEnds("too long", strings.Repeat("x", 120)+hash, "@"+hash),
+		nameEnds("cut within a character", "€"+hash[:38], "@"+hash[:38]),
 	)
 }
 
