@@ -14,5 +14,10 @@
       <artifactId>spring-cloud-aws-starter-sqs</artifactId>
       <version>4.1.0</version>
     </dependency>
+    <dependency>
+      <groupId>org.springframework.boot</groupId>
+      <artifactId>spring-boot-starter-jackson</artifactId>
+      <version>4.0.7</version> <!-- the Spring Boot of Spring Cloud AWS -->
+    </dependency>
   </dependencies>
 </project>
