@@ -189,9 +189,9 @@ var staleActions = []struct {
 		func(w *operators) { w.other("Cancel", "Cancel the job") }, "Now it is cancelled."},
 }
 
-// notOnJobs matches the actions whose subject is no job. A purge and the cancel of a set say that
-// they take all jobs, whatever those are doing.
-var notOnJobs = regexp.MustCompile(`^(send|pause|resume|purge|transfer)$|subscribe|` +
+// notOnJobs matches the actions whose subject is no job. A purge, an erasure and the cancel of a set
+// say that they take all jobs, whatever those are doing.
+var notOnJobs = regexp.MustCompile(`^(send|pause|resume|purge|erase|transfer)$|subscribe|` +
 	`\b(queue|topic|limiter|member|task|schedule|set|key|user|password|issuer|node|cluster)\b`)
 
 func TestSystemEveryActionOnJobsHasAStaleCase(t *testing.T) {

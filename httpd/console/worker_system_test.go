@@ -3,6 +3,7 @@
 package console
 
 import (
+	"context"
 	"crypto/rand"
 	"net/http"
 	"time"
@@ -22,12 +23,40 @@ func (b *browser) subscribe(node int, queue, name string, slots int) *websocket.
 	b.must(wsjson.Write(b.Context(), ws, object{"Subscribe": []object{
 		{"Number": 1, "QueueName": queue, "Worker": name, "Slots": slots, "VisibilityTimeout": 3_600},
 	}}))
-	go func() { // the node ends a silent stream
-		for number := 2; wsjson.Write(b.Context(), ws, object{"Heartbeat": []object{{"Number": number}}}) == nil; number++ {
-			time.Sleep(5 * time.Second)
+	go holdJobs(b.Context(), ws, queue)
+	return ws
+}
+
+// holdJobs names the delivered jobs in a heartbeat each second, as a worker does. Otherwise their slots would count as free.
+func holdJobs(ctx context.Context, ws *websocket.Conn, queue string) {
+	delivered := make(chan string, 100)
+	go func() {
+		for {
+			var frame struct {
+				Messages []struct{ ReceiptHandle string }
+			}
+			if wsjson.Read(ctx, ws, &frame) != nil {
+				return
+			}
+			for _, m := range frame.Messages {
+				delivered <- m.ReceiptHandle
+			}
 		}
 	}()
-	return ws
+	var handles []string
+	for number := 2; ; number++ {
+		time.Sleep(time.Second)
+		for len(delivered) > 0 {
+			handles = append(handles, <-delivered)
+		}
+		beat := object{"Number": number}
+		if len(handles) > 0 {
+			beat["QueueName"], beat["ReceiptHandles"] = queue, handles
+		}
+		if wsjson.Write(ctx, ws, object{"Heartbeat": []object{beat}}) != nil {
+			return
+		}
+	}
 }
 
 func workerProcesses(b *browser) {
