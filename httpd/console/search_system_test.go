@@ -59,7 +59,10 @@ func TestSystemACustomerIsScheduledFoundAndErased(t *testing.T) {
 	b.queue("digest", 0)
 	b.open("/queue/settings?name=digest")
 	b.fill("labels", "order, group", "max_schedules", "10")
-	b.click("Save 2 changes", "Schedules 0", "New schedule")
+	b.click("Save 2 changes")
+	b.until(`(e => e && !e.click())($('a[href^="/console/queue/schedules"]'))`) // the tab has the name of the link to all schedules
+	b.sees("of at most 10")
+	b.click("New schedule")
 	const evil = `"'><img/src=x/onerror=alert(1)>`
 	b.fill("id", evil, "group", "c17")
 	b.click("Create the schedule")
