@@ -43,9 +43,9 @@ func rollbacks(b *browser) {
 	b.click("Stop")
 	b.fill("reason", "withdrawn")
 	b.click("Stop the job")
-	b.sees("Warning. The job is dead and keeps its compensations", "The rollback is blocked.")
+	b.sees("The rollback is blocked.", "rollback_blocked")
 	b.queue("repayments", 0)
-	b.click("Close", "Stop", "Stop the job")
+	b.click("Stop", "Stop the job")
 	b.sees("Rolled back by admin: withdrawn")
 	b.has("repayments", 1, 0)
 	b.click("job ")
@@ -105,14 +105,13 @@ func keptSignals(b *browser) {
 	}
 	dieOfASignal()
 	b.click("Retry", "Retry 1 message")
-	b.sees("Warning. The retry has dropped the signal")
 	dieOfASignal()
-	b.click("Retry", "Keep it, because")
+	b.click("Retry", "Keep it in any case")
 	b.click("Retry 1 message")
 	dieOfASignal()
 	b.click("Cancel", "Keep them, and start", "Cancel the job")
 	dieOfASignal()
-	b.until(`$('aside[aria-label=Content]').innerText.includes('desk')`) // only the chair was dropped
+	b.until(`$('aside[aria-label=Content]').innerText.includes('chair')`) // no retry has dropped a signal
 	b.click("Cancel", "Cancel the job")
 	b.sees("Warning. The cancel or stop has dropped confirmed sends")
 	b.must(b.api.DeleteQueue(b.Context(), "baskets"))
