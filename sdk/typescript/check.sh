@@ -9,6 +9,7 @@ PATH=$PWD/node_modules/.bin:$PATH
 # Several steps of scripts/check.sh can run this script concurrently, and only one may install.
 exec 9<check.sh
 lock_descriptor 9
+# @opentelemetry/api stays at 1.9, because @opentelemetry/sdk-trace-node does not accept 1.10 yet.
 if ! cmp -s package-lock.json node_modules/.installed; then
   npm ci --prefer-offline --ignore-scripts --no-audit --no-fund --loglevel error
   cp package-lock.json node_modules/.installed
