@@ -249,7 +249,14 @@ func (w *witness) cancel() {
 		return
 	}
 	w.delete(job, &fsmpb.Receipt{Key: job.key})
-	w.leases = slices.DeleteFunc(w.leases, func(l witnessLease) bool { return l.witnessJob == job })
+	// An older job with that key can end, too. The model checks which ones do.
+	w.leases = slices.DeleteFunc(w.leases, func(l witnessLease) bool {
+		if l.key == job.key && !l.ended {
+			got := w.peek(&fsmpb.PeekMessages{Number: l.number})
+			l.ended = got == nil || got.State == cancelled
+		}
+		return l.key == job.key && l.ended
+	})
 	if got := w.peek(&fsmpb.PeekMessages{Number: job.number}); got != nil && got.State != cancelled {
 		w.t.Fatalf("after a cancel by its key, job %d is %v", job.number, got.State)
 	}
