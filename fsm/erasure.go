@@ -21,9 +21,13 @@ const (
 
 const maxRemnants = 1_000
 
+// erasurePauseSeconds is longer than the time between two commands of an erasure, even if the leader changes.
+const erasurePauseSeconds = 60
+
 // erase deletes a job, and keeps no finished job in its place. It deletes a note only for a receipt
 // with Ended. Otherwise the job has moved since the search, and the node must look for it again.
-func (s *state) erase(q *queue, r *fsmpb.Receipt) *fsmpb.Error {
+// If the job was open, erase stores it in lastOpen.
+func (s *state) erase(q *queue, r *fsmpb.Receipt, lastOpen *message) *fsmpb.Error {
 	m, isOpen := s.find(q, r.Number)
 	switch {
 	case !isOpen && !isFinished(m.state) && (m.state != moved || !r.Ended):
@@ -36,6 +40,7 @@ func (s *state) erase(q *queue, r *fsmpb.Receipt) *fsmpb.Error {
 	case m.shielded:
 		return reject(CodeServesSaga)
 	default:
+		*lastOpen = m
 		s.cancel(q, &m, nil, "")
 		s.countEnd(q, &m, &q.activity.Deleted)
 	}
@@ -43,6 +48,14 @@ func (s *state) erase(q *queue, r *fsmpb.Receipt) *fsmpb.Error {
 		s.removeFinished(q, kept.finishedJob())
 	}
 	return noError
+}
+
+// pauseAfterErasure pauses the FIFO group of an erased job if it has more jobs. A large erasure takes
+// several commands, and between them a worker would get a job whose predecessors have never run.
+func (s *state) pauseAfterErasure(q *queue, erased *message) {
+	if q.isFIFO() && erased.group != "" && s.group(q, hashOfGroup(erased.group)).rec.Ready > 0 {
+		s.pauseBy(q, erased, &fsmpb.PauseRequest{Group: true, Seconds: erasurePauseSeconds})
+	}
 }
 
 // addNotes adds the notes that the group's jobs have left in the queue of a page. A note has no

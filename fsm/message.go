@@ -22,14 +22,16 @@ func (s *state) applyDeleteMessage(by *caller, c *fsmpb.DeleteMessage) *fsmpb.Re
 		return s.deleteAndSend(by, q, c)
 	}
 	result := &fsmpb.DeleteResult{Errors: make([]*fsmpb.Error, len(c.Receipts))}
+	var lastErased message
 	for i, r := range c.Receipts {
 		if c.Erase && isID(r) {
-			result.Errors[i] = s.erase(q, r)
+			result.Errors[i] = s.erase(q, r, &lastErased)
 		} else {
 			result.Errors[i] = s.deleteMessage(q, r, resultOf(c, i), c)
 		}
 		s.addWarnings(result, i)
 	}
+	s.pauseAfterErasure(q, &lastErased)
 	if isPutOff(result.Errors) {
 		return rejected(CodeTooManyCopies)
 	}

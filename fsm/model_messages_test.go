@@ -324,6 +324,7 @@ func unlessBusy(all *fsmpb.DeleteResult, r *fsmpb.Result) *fsmpb.Result {
 
 func (m *model) deleteAll(q *modelQueue, c *fsmpb.DeleteMessage) *fsmpb.DeleteResult {
 	all := &fsmpb.DeleteResult{}
+	var lastErased *modelMessage
 	for i, r := range c.Receipts {
 		how, result := "done", ""
 		if r.Delivery == 0 {
@@ -339,7 +340,10 @@ func (m *model) deleteAll(q *modelQueue, c *fsmpb.DeleteMessage) *fsmpb.DeleteRe
 		}
 		switch {
 		case c.Erase:
-			code = m.erase(q, r)
+			open := q.find(r.Number)
+			if code = m.erase(q, r); code == "" && open != nil {
+				lastErased = open
+			}
 		case x == nil:
 		case m.resistsDelete(x, r, c.Cancel):
 			code = m.deleteTooEarly(q, x, r, c)
@@ -363,5 +367,6 @@ func (m *model) deleteAll(q *modelQueue, c *fsmpb.DeleteMessage) *fsmpb.DeleteRe
 			w.Index, all.Warnings = uint32(i), append(all.Warnings, w)
 		}
 	}
+	m.pauseAfterErasure(q, lastErased)
 	return all
 }

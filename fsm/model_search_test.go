@@ -49,6 +49,14 @@ func (m *model) erase(q *modelQueue, r *fsmpb.Receipt) (code string) {
 	return ""
 }
 
+// pauseAfterErasure keeps the ready successors of an erased FIFO job from their workers. erased can be nil.
+func (m *model) pauseAfterErasure(q *modelQueue, erased *modelMessage) {
+	isSuccessor := func(x *modelMessage) bool { return x.group == erased.group && x.place == "ready" }
+	if erased != nil && erased.group != "" && q.settings.Fifo != 0 && slices.ContainsFunc(q.messages, isSuccessor) {
+		m.pauseBy(q, erased, &fsmpb.PauseRequest{Group: true, Seconds: 60})
+	}
+}
+
 // wantSearch compares the pages and the counts of a search with the peeks of the model. The caller
 // may receive from some of the queues, and look at all of them.
 func (m *model) wantSearch(t *rapid.T, f *FSM, filter *fsmpb.MessageFilter) {

@@ -173,6 +173,25 @@ func TestErasureDeletesTheJobsOfAQueueTogether(t *testing.T) {
 	a.erases("", 6, 0)
 }
 
+func TestLargeErasureFreesNoFIFOJobBetweenPages(t *testing.T) {
+	t.Parallel()
+	a := newQueueAPI(t, `,"fifo":true`)
+	for i := range erasedPerPage + 1 {
+		a.sendBody("q", "x", fmt.Sprintf(`,"MessageGroupId":"c17","MessageDeduplicationId":"%d"`, i))
+	}
+	commands := 0
+	a.use(meddlingNode{a.server.node.(*stateNode), func() {
+		if commands++; commands == 2 {
+			if got := a.action("q", "ReceiveMessage", `"WaitTimeSeconds":0`).body; strings.Contains(got, "ReceiptHandle") {
+				t.Errorf("a worker gets a job whose predecessors never ran: %s", got)
+			}
+		}
+	}})
+	if a.erases("", erasedPerPage+1, 0); commands != 2 {
+		t.Errorf("the erasure has %d commands, want 2", commands)
+	}
+}
+
 func TestErasureFollowsAJobThatMoves(t *testing.T) {
 	t.Parallel()
 	for _, keep := range []string{"0", "60"} { // a kept job leaves a note
