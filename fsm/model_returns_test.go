@@ -30,8 +30,10 @@ func (m *model) returnAll(p *fsmpb.Principal, c *fsmpb.ReturnMessage) *fsmpb.Res
 				isPlain = isPlain && !r.Rerun && len(r.Redo) == 0 && (r.Claim == nil || p != nil) // the others are invalid
 				if _, code := m.received(q, r.Receipt); code == CodeMessageNotLeased && isPlain && (p == nil || x.unconfirmed) {
 					m.endAttempt(q, x, r, true) // it has expired on its way
-					if x.place == "cancelled" { // that was its last attempt, and the return still succeeds
-						returned = &fsmpb.ReturnedMessage{}
+					if x.place == "cancelled" { // the job had a stop, and the return still succeeds
+						if returned = new(fsmpb.ReturnedMessage); m.level >= 7 {
+							returned.State = x.state()
+						}
 						continue
 					}
 					r = proto.CloneOf(r)
