@@ -3,7 +3,7 @@
 set -euo pipefail
 
 for queue in shop.t0 shop.build; do
-  fastqueue queue create "$queue" --keep-finished 1d --labels group --max-schedules 1000000 >&2
+  fastqueue queue create "$queue" --max-length 1000000 --keep-finished 1d --labels group --max-schedules 1000000 >&2
 done
 # shellcheck disable=SC2016 # the worker's shell expands it
 fastqueue receive shop.build --follow --keep-output --exec 'seq --format "compiling module %.0f" "$(cat)"' >/dev/null &
