@@ -92,7 +92,8 @@ func BenchmarkDueCustomerSchedules(b *testing.B) {
 	if len(late) < 2 {
 		b.Fatalf("the other team has sent %d jobs", len(late))
 	}
-	b.ReportMetric(slices.Max(late).Seconds()*1000, "ms-late-for-others")
+	// The API has no fractions of a second, so 0 means less than a second.
+	b.ReportMetric(slices.Max(late).Seconds(), "whole-s-late-for-others")
 }
 
 // BenchmarkIdleCustomerSchedules measures what schedules that are not due cost three nodes: their log entries in 20 seconds, and
