@@ -38,7 +38,10 @@ func BenchmarkFirstPage(b *testing.B) {
 	sendOrders(b, api, 0, few*jobsPerOrder)
 	small, _ := timeFirstPages(b, api, few*ordersPerBatch)
 	sendOrders(b, api, few*jobsPerOrder, all*jobsPerOrder)
+	compacting, _ := timeFirstPages(b, api, all*ordersPerBatch)
+	time.Sleep(30 * time.Second) // the compactions of three nodes take both CPUs after so many sends
 	large, slowest := timeFirstPages(b, api, all*ordersPerBatch)
+	b.ReportMetric(compacting, "compacting-ms/page")
 	b.ReportMetric(0, "ns/op")
 	b.ReportMetric(small, "hundredth-ms/page")
 	b.ReportMetric(large, "ms/page")
