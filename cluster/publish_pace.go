@@ -11,7 +11,8 @@ import (
 )
 
 const (
-	heavyPublishBytes   = 1 << 20 // of copies
+	// heavyPublishBytes counts the copies. Fewer take about as long as a full batch for a plain queue, which has no pause either.
+	heavyPublishBytes   = 4 << 20
 	longestPublishPause = 2 * time.Second
 )
 
@@ -45,14 +46,15 @@ func (n *Node) pauseAfter(c *fsmpb.Command, began, deadline time.Time) time.Dura
 	return min(n.publishPace.add(began), time.Until(deadline)/4)
 }
 
-// sitOut waits for a pause, and for up to twice as long again while the store catches up.
-// Other queues gain little while flushes take the CPUs and the disk.
+// sitOut first waits for the store to catch up, for between half a pause and two, because other
+// queues gain little while flushes take the CPUs and the disk. Then it waits for the pause.
 func (n *Node) sitOut(pause time.Duration) {
-	time.Sleep(pause / 2)
-	for end := time.Now().Add(2 * pause); time.Now().Before(end) && n.FSM().StoreIsBusy(); {
+	end := time.Now().Add(2 * pause)
+	time.Sleep(pause / 2) // the flush may not have begun
+	for time.Now().Before(end) && n.FSM().StoreIsBusy() {
 		time.Sleep(5 * time.Millisecond)
 	}
-	time.Sleep(pause / 2)
+	time.Sleep(pause)
 }
 
 // proposePaced is proposeWhole with the pause. Commands without a deadline have no client.

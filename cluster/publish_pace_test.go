@@ -64,7 +64,7 @@ func TestOnlyHeavyPublishesPause(t *testing.T) {
 		}
 		<-publish
 
-		wantEveryWayCounted(c.t, c.nodes[0].FSM(), event, 20*len(event.Content))
+		wantEveryWayCounted(c.t, c.nodes[0].FSM(), event, 70*len(event.Content))
 	})
 }
 
@@ -111,13 +111,13 @@ func TestNoLeaseWaitsForAPause(t *testing.T) {
 	})
 }
 
-// heavyPublish creates a topic with 20 subscribers, and returns a send of 64 KB to it.
+// heavyPublish creates a topic with 70 subscribers, and returns a send of 64 KB to it.
 func heavyPublish(c *virtualCluster) *fsmpb.Command {
 	create := func(name string, s *fsmpb.QueueSettings) {
 		c.propose(0, &fsmpb.Command{Op: &fsmpb.Command_CreateQueue{CreateQueue: &fsmpb.CreateQueue{Name: name, Settings: s}}})
 	}
 	create("topic", &fsmpb.QueueSettings{Topic: 1, DeduplicationWindowS: 300})
-	for i := range 20 {
+	for i := range 70 {
 		create(fmt.Sprint("subscriber", i), &fsmpb.QueueSettings{Topics: []string{"topic"}, MaxLength: 100, VisibilityTimeoutS: 30})
 	}
 	return sendCommand("topic", strings.Repeat("x", 64<<10))
