@@ -74,11 +74,15 @@ func sendRequest(c connection, ctx context.Context) error {
 func (c *fastQueueConnection) sendTen(ctx context.Context) error { return c.sendBatch(ctx, ten) }
 
 func (c *fastQueueConnection) sendBatch(ctx context.Context, n int) error {
+	return c.sendBatchTo(ctx, c.queue(), n)
+}
+
+func (c *fastQueueConnection) sendBatchTo(ctx context.Context, queue string, n int) error {
 	messages := make([]client.Message, n)
 	for i := range messages {
 		messages[i] = c.message()
 	}
-	results, err := c.client.SendBatch(ctx, c.queue(), messages)
+	results, err := c.client.SendBatch(ctx, queue, messages)
 	for _, r := range results {
 		err = errors.Join(err, r.Err)
 	}

@@ -13,7 +13,6 @@ import (
 
 const (
 	topicName    = "events"
-	subscribers  = 100
 	searchedJobs = 200_000
 	listedJobs   = 50_000 // and lines of one command
 )
@@ -26,8 +25,9 @@ var (
 // featureShapes have one caller, who uses a topic, a search or the command line.
 func featureShapes() []shape {
 	all := []shape{
-		{name: "features-neighbour", title: "sends beside a topic's publisher", call: connection.send, beside: publish},
-		{name: "features-publisher", title: "64 KiB to 100 subscribers, beside sends", call: publish, beside: connection.send},
+		{name: "features-neighbour", title: "sends beside a topic's publisher", call: connection.send, beside: publish, subscribers: 100},
+		{name: "features-publisher", title: "64 KiB to 100 subscribers, beside sends", call: publish, beside: connection.send, subscribers: 100},
+		{name: "features-batches", title: "batches of 1,000 to 10 subscribers", call: publishBatch, subscribers: 10, messages: client.MaxBatch, calls: 50},
 		{name: "features-search", title: "jobs that a peek searches for a text", call: search, backlog: searchedJobs, messages: searchedJobs, calls: 5},
 		{name: "features-list", title: "rows of `peek --max`", call: listJobs, backlog: listedJobs, messages: listedJobs, calls: 2},
 		{name: "features-lines", title: "lines of `send --lines`", call: sendLines, messages: listedJobs, calls: 3},
@@ -45,16 +45,11 @@ func (l *load) prepareFeature(ctx context.Context, c connection) (stop func() er
 	for sent := 0; sent < l.shape.backlog && err == nil; sent += client.MaxBatch {
 		err = c.(*fastQueueConnection).sendBatch(ctx, client.MaxBatch)
 	}
+	if l.shape.subscribers > 0 && err == nil {
+		err = createTopic(ctx, l.system.(*fastQueue).admin, l.shape.subscribers)
+	}
 	if l.shape.beside == nil || err != nil {
 		return func() error { return nil }, err
-	}
-	admin := l.system.(*fastQueue).admin
-	_, err = admin.CreateQueue(ctx, topicName, client.QueueSettings{Topic: true})
-	for i := 0; i < subscribers && err == nil; i++ {
-		_, err = admin.CreateQueue(ctx, "subscriber"+strconv.Itoa(i), client.QueueSettings{Topics: []string{topicName}})
-	}
-	if err != nil {
-		return nil, err
 	}
 	others, err := l.open(ctx, 1) // with the same node and API key
 	if err != nil {
@@ -74,6 +69,18 @@ func (l *load) prepareFeature(ctx context.Context, c connection) (stop func() er
 		closeAll(others)
 		return other.failure
 	}, nil
+}
+
+func createTopic(ctx context.Context, admin *client.Client, subscribers int) error {
+	_, err := admin.CreateQueue(ctx, topicName, client.QueueSettings{Topic: true})
+	for i := 0; i < subscribers && err == nil; i++ {
+		_, err = admin.CreateQueue(ctx, "subscriber"+strconv.Itoa(i), client.QueueSettings{Topics: []string{topicName}, MaxLength: 1_000_000})
+	}
+	return err
+}
+
+func publishBatch(c connection, ctx context.Context) error {
+	return c.(*fastQueueConnection).sendBatchTo(ctx, topicName, client.MaxBatch)
 }
 
 func publish(c connection, ctx context.Context) error {

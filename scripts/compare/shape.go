@@ -50,6 +50,8 @@ type shape struct {
 	beside  func(connection, context.Context) error // another client repeats this call
 	backlog int                                     // jobs in the queue before the first call
 	calls   int                                     // that are measured; 0 means all within the duration
+
+	subscribers int // of a topic that the calls can use
 }
 
 func (s shape) bodyBytes() int { return cmp.Or(s.body, smallBody) }
