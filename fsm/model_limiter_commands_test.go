@@ -15,7 +15,7 @@ var sharedLimiters = []string{"l", "k"}
 // TestLimitersMatchModel repeats one action of the model test, which few of its rounds choose.
 func TestLimitersMatchModel(t *testing.T) {
 	fewerChecks(t, 20)
-	checkForModelTime(t, func(t *rapid.T) {
+	checkModelSeeds(t, func(t *rapid.T) {
 		level := one(t, "level", []uint32{MaxLevel, MinLevel})
 		c := newComparisonAt(t, 1, drawBudgets(t), level)
 		c.shareLimits(t)

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
@@ -21,25 +20,25 @@ import (
 	_ "github.com/fastqueue/fastqueue/internal/fixedseed"
 )
 
-var modelTime = flag.Duration("model-time", 0, "how long each test against the model continues with further rounds")
+var modelSeeds = flag.Int("model-seeds", 0, "how many seeds each test against the model tries")
 
 // TestStateMachineMatchesModel applies random entries to a simple model and to several replicas, with random budgets. The replicas
 // have other caches, blocks and batches, and they restart, crash, flush and install snapshots. All results, hashes and states must be
 // equal. Each round begins with two witnesses, which need no model. A longer run:
 //
-//	go test ./fsm -run MatchesModel -model-time 1h -timeout 3h
+//	go test ./fsm -run MatchesModel -model-seeds 1000 -timeout 24h
 func TestStateMachineMatchesModel(t *testing.T) {
 	fewerChecks(t, 15)
-	checkForModelTime(t, modelRound)
+	checkModelSeeds(t, modelRound)
 }
 
 // TestEachEntryMatchesModel leaves out restarts and whole states, so it reaches rare results in a fraction of the time.
 func TestEachEntryMatchesModel(t *testing.T) {
-	if *modelTime == 0 {
-		t.Skip("needs -model-time")
+	if *modelSeeds == 0 {
+		t.Skip("needs -model-seeds")
 	}
 	fewerChecks(t, 15)
-	checkForModelTime(t, func(t *rapid.T) {
+	checkModelSeeds(t, func(t *rapid.T) {
 		c := newComparison(t, 0)
 		o := drawOptions(t, vfs.NewMem(), c.model.budget)
 		o.caches = defaultCaches
@@ -51,9 +50,10 @@ func TestEachEntryMatchesModel(t *testing.T) {
 	})
 }
 
-func checkForModelTime(t *testing.T, round func(*rapid.T)) {
-	end, seed := time.Now().Add(*modelTime), flag.Lookup("rapid.seed").Value.(flag.Getter).Get().(uint64)
-	for rapid.Check(t, round); time.Now().Before(end); rapid.Check(t, round) {
+func checkModelSeeds(t *testing.T, round func(*rapid.T)) {
+	seed := flag.Lookup("rapid.seed").Value.(flag.Getter).Get().(uint64)
+	for range max(1, *modelSeeds) {
+		rapid.Check(t, round)
 		if seed != 0 { // otherwise each call draws one
 			seed += 1 << 32
 			setFlag(t, "rapid.seed", seed)

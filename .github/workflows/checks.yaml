@@ -75,7 +75,7 @@ jobs:
       - run: |
           sudo git config --system --add safe.directory "$PWD"
           sudo env "PATH=$PATH" CI=true CHECK_INSTALL=1 CHECK_FULL=1 CHECK_SEED=new \
-            FUZZ_TIME=1m MODEL_TIME=15m scripts/check.sh ${{ matrix.step }}
+            FUZZ_TIME=1m MODEL_SEEDS=100 scripts/check.sh ${{ matrix.step }}
   vulnerabilities:
     runs-on: ubuntu-latest
     steps:

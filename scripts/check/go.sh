@@ -23,7 +23,7 @@ step_links() {
 }
 
 step_model() {
-  go test -vet=off ./fsm -run 'MatchesModel$' -rapid.nofailfile -model-time "${MODEL_TIME:-1m}" -timeout 24h
+  go test -vet=off ./fsm -run 'MatchesModel$' -rapid.nofailfile -model-seeds "${MODEL_SEEDS:-10}" -timeout 24h
   go test -vet=off ./fsm -run 'AcceptedWork|WorkOutside' -workloads 1000 -timeout 1h
 }
 
