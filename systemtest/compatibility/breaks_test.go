@@ -166,18 +166,105 @@ var intendedBreaks = []intendedBreak{
 			"$.relay has the rule required table,",
 		}},
 	},
+
+	{changelog: "Strict mode and the warnings about mistakes are gone"},
+	{changelog: "The retry of a dead job fails with `key_taken`"},
+	{changelog: "A new job no longer overtakes an unfinished rollback"},
+	{changelog: "A cancel by key cancels all open jobs with that key"},
+	{changelog: "only follow-up job in its own queue is no duplicate"},
+	{changelog: "A set counts the original of a duplicate"},
+	{changelog: "A signal by key fails with `key_taken`"},
+	{changelog: "A commit keeps the compensation of a step or call that has failed"},
+	{changelog: "A retry keeps the signal of which its job has died"},
+	{changelog: "is dead with `stop_swallowed`"},
+	{changelog: "A stop no longer ends a call that follows a caught failure"},
+	{changelog: "Dead children with steps stay dead"},
+	{changelog: "A group's pause by a job without a group"},
+	{changelog: "A progress text above 1 KiB keeps its end"},
+
+	{changelog: "creates and checks queues through `POST /v1/deployments`"},
+	{changelog: "A queue that a library's client creates gets"},
+	{changelog: "would add one job type and abandon another"},
+	{changelog: "would exchange a topic for a renamed one"},
+	{changelog: "`sync` fails if an app renames its limiter"},
+	{changelog: "`sync --prune` resets a setting"},
+	{changelog: "An export leaves out the defaults"},
+	{changelog: "A worker of `App` [applies the declared key]"},
+	{changelog: "refuse one key for different payloads"},
+	{changelog: "The relay rejects a stop or cancel for a job type"},
+	{changelog: "The lines of `sync` have the same text"},
+	{changelog: "A wait for a signal makes the job dead if it follows a `job.send`"},
+	{changelog: "A replayed `call_many` makes the job dead"},
+	{changelog: "holds a job that has got its signal and meets a renamed wait"},
+	{changelog: "If a handler raises a failure or stop again"},
+	{changelog: "`job.send` makes the job dead in a thread"},
+
+	{changelog: "a job waits for a task that its handler returns"},
+	{changelog: "raises `InTransactionError`"},
+	{changelog: "a step inside a transaction of Django"},
+	{changelog: "a step's value [keeps its types]"},
+	{changelog: "Python [checks types with Pydantic]"},
+	{changelog: "Python stores only the declared fields"},
+	{changelog: "a typed payload with a `ZoneInfo`"},
+	{changelog: "a job whose untyped result is too large"},
+	{changelog: "Python refuses `time_limit=0`"},
+	{changelog: "A rollback of Django's `atomic` drops the `job.send`"},
+	{changelog: "Django's `enqueue` retries its task in the background"},
+	{changelog: "`job.compensates.value` keeps a step's decimals"},
+	{changelog: "a worker closes the connection after each job"},
+	{changelog: "Celery's `MessageGroupId` is the group of its task"},
+	{changelog: "A running Celery task counts towards `max_length`"},
+
+	{changelog: "so a `Date` no longer arrives as a string"},
+	{changelog: "TypeScript stores only the fields that a schema declares"},
+	{changelog: "TypeScript refuses `NaN`"},
+	{changelog: "the types of TypeScript's results and signals"},
+	{changelog: "returns an Observable or a query builder"},
+	{changelog: "reading a class's getter from a step's value"},
+	{changelog: "an object whose JSON is a string"},
+	{changelog: "TypeScript's outbox refuses a database object"},
+	{changelog: "TypeScript refuses two different handlers"},
+
+	{changelog: "Go's `SendBatch` returns an error beside its results"},
+	{changelog: "Go rejects a payload or result that JSON would change"},
+	{changelog: "Go's outbox rejects a pool"},
+	{changelog: "Go's `Handle` panics while `Work` runs"},
+
+	{changelog: "The alerts link to [their own page]"},
+	{changelog: "A command of `receive --exec` has its own session"},
+	{changelog: "`fastqueue return --waits-for NAME --delay 24h` extends"},
 }
 
 func TestSystemQuickBreaksAreInTheChangelog(t *testing.T) {
 	t.Parallel()
-	_, newest, _ := strings.Cut(readFile(t, tree, "CHANGELOG.md"), "\n## ")
-	newest, _, _ = strings.Cut(newest, "\n## ")
-	newest = strings.Join(strings.Fields(newest), " ")
+	lines := breakingLines(t)
 	for _, b := range intendedBreaks {
-		if b.changelog == "" || !strings.Contains(newest, b.changelog) {
+		if !slices.ContainsFunc(lines, b.quotes) {
 			t.Errorf("the newest section of CHANGELOG.md lacks the break %q", b.changelog)
 		}
 	}
+	for _, line := range lines {
+		if !slices.ContainsFunc(intendedBreaks, func(b intendedBreak) bool { return b.quotes(line) }) {
+			t.Errorf("intendedBreaks lacks an entry for this line of CHANGELOG.md: %s", line)
+		}
+	}
+}
+
+func (b intendedBreak) quotes(line string) bool {
+	return b.changelog != "" && strings.Contains(line, b.changelog)
+}
+
+// breakingLines returns the items under "Breaking changes" in the newest section of the changelog.
+func breakingLines(t *testing.T) (lines []string) {
+	_, newest, _ := strings.Cut(readFile(t, tree, "CHANGELOG.md"), "\n## ")
+	newest, _, _ = strings.Cut(newest, "\n## ")
+	_, breaking, _ := strings.Cut(newest, "\n### Breaking changes\n")
+	breaking, _, _ = strings.Cut(breaking, "\n### ")
+	for _, item := range strings.Split(breaking, "\n- ")[1:] {
+		item, _, _ = strings.Cut(item, "\n\n")
+		lines = append(lines, strings.Join(strings.Fields(item), " "))
+	}
+	return lines
 }
 
 // reportLost takes all findings of a test. It fails for each one that is no intended break, and for
