@@ -2,6 +2,7 @@ package app
 
 import (
 	"encoding/json"
+	jsonv2 "encoding/json/v2"
 	"fmt"
 	"reflect"
 	"slices"
@@ -91,11 +92,14 @@ func validate[In any](in *In) error {
 
 // orEmpty replaces a nil slice or map, or a pointer to one, because other languages reject null.
 func orEmpty(value any) any {
-	_, hasOwnJSON := value.(json.Marshaler)
+	switch value.(type) {
+	case json.Marshaler, jsonv2.MarshalerTo:
+		return value
+	}
 	switch v := reflect.Indirect(reflect.ValueOf(value)); {
-	case !hasOwnJSON && v.Kind() == reflect.Slice && v.IsNil():
+	case v.Kind() == reflect.Slice && v.IsNil():
 		return reflect.MakeSlice(v.Type(), 0, 0).Interface()
-	case !hasOwnJSON && v.Kind() == reflect.Map && v.IsNil():
+	case v.Kind() == reflect.Map && v.IsNil():
 		return struct{}{}
 	}
 	return value

@@ -2,10 +2,13 @@ package jsoncheck
 
 import (
 	"bytes"
+	"encoding"
 	"encoding/json"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"reflect"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"sync"
 	"unicode/utf8"
@@ -113,7 +116,13 @@ var mainModule = sync.OnceValue(func() string {
 	return ""
 })
 
+// marshalers are the interfaces through which encoding/json lets a type write itself.
+var marshalers = []reflect.Type{
+	reflect.TypeFor[json.Marshaler](), reflect.TypeFor[jsonv2.MarshalerTo](),
+	reflect.TypeFor[encoding.TextMarshaler](), reflect.TypeFor[encoding.TextAppender](),
+}
+
+// hasOwnJSON reports whether a type decides itself how it is written.
 func hasOwnJSON(t reflect.Type) bool {
-	t = reflect.PointerTo(t)
-	return t.Implements(reflect.TypeFor[json.Marshaler]()) || t.Implements(reflect.TypeFor[interface{ MarshalText() ([]byte, error) }]())
+	return slices.ContainsFunc(marshalers, reflect.PointerTo(t).Implements)
 }
