@@ -42,6 +42,7 @@ VALUE = {
     7: (UUID(int=7), b"\xff", {1}, frozenset([(1, None)])),
     (date.min, 2.5): [time(7), timedelta(days=-1, microseconds=1), datetime(2030, 1, 1, tzinfo=UTC)],
     None: datetime(2030, 10, 27, 2, 30, fold=1, tzinfo=ZoneInfo("Europe/Berlin")),
+    "frozendict": [frozendict(a=Decimal("1.0"), b=frozendict({1: (2,)}))],
     "dicts": [Counter("aab"), OrderedDict(b=1), defaultdict(list, a=[1]), time(9, tzinfo=ZoneInfo("Europe/Berlin"))],
     Decimal(1): [{"n": Decimal(n), "m": None if n % 3 else (n,)} for n in range(5000)],
 }

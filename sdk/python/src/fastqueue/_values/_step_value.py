@@ -3,7 +3,7 @@
 import base64
 import json
 from collections import Counter, OrderedDict, defaultdict
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from datetime import date, datetime, time, timedelta
 from decimal import Decimal
@@ -32,7 +32,7 @@ _TEXTS: dict[str, tuple[type, Callable[[str], object]]] = {
     "UUID": (UUID, UUID),
     "bytes": (bytes, base64.b64decode),
 }
-_DICTS: dict[str, type] = {kind.__name__: kind for kind in (Counter, OrderedDict, defaultdict, dict)}
+_DICTS: dict[str, type] = {kind.__name__: kind for kind in (Counter, OrderedDict, defaultdict, dict, frozendict)}
 _FACTORIES: dict[str, type] = _COLLECTIONS | _DICTS | {kind.__name__: kind for kind in (int, float, str, bool, Decimal)}
 _RESTORED = {*_DICTS.values(), *_COLLECTIONS.values(), *(kind for kind, _ in _TEXTS.values())}
 
@@ -137,7 +137,7 @@ def _split(value: Any, classes: dict[type, bool]) -> tuple[Any, Any]:
         return plain_or_id(value), None
     if kind not in _RESTORED:
         classes[kind] = not issubclass(kind, (*SCALARS, *_RESTORED))
-    if issubclass(kind, dict):
+    if issubclass(kind, dict | frozendict):
         return _split_dict(value, classes)
     for name, base in _COLLECTIONS.items():
         if issubclass(kind, base):
@@ -165,7 +165,7 @@ def _split_class(value: Any) -> tuple[Any, Any]:
     return json.loads(text), ["changed", type(value).__name__, reason]
 
 
-def _split_dict(value: dict[Any, Any], classes: dict[type, bool]) -> tuple[Any, Any]:
+def _split_dict(value: Mapping[Any, Any], classes: dict[type, bool]) -> tuple[Any, Any]:
     """The types are those of each key and its value in turn. A key that is no string in JSON is the text of its JSON."""
     data: dict[str, Any] = {}
     types: list[Any] = []
