@@ -42,6 +42,10 @@ class Open(BaseModel, extra="allow"):
     cache: int = Field(0, exclude=True)
 
 
+class Sparse(BaseModel):
+    balance: int = Field(0, exclude_if=lambda balance: balance <= 0)
+
+
 class Row(TypedDict):
     id: UUID
     code: Decimal | str
@@ -52,8 +56,8 @@ class Stamped:
     stamp: int = field(init=False, default_factory=iter(range(99)).__next__)
 
 
-def in_model(hint, value):
-    model = create_model("Model", x=(hint, ...))
+def in_model(hint, value, **config):
+    model = create_model("Model", x=(hint, ...), __config__=config)
     return model, model(x=value)
 
 
@@ -82,6 +86,9 @@ def in_model(hint, value):
         (list[str | UUID] | dict[str, Any], [ID], "payload[0] would arrive as str"),
         (datetime | str, "2030-01-01T00:00:00.000Z", "payload would arrive as datetime"),
         (UUID | str, ID.hex, "payload would arrive as UUID"),
+        (*in_model(datetime, datetime(2030, 1, 1), ser_json_temporal="seconds"), "payload.x would arrive with another value"),
+        (*in_model(datetime, datetime(1971, 1, 1, tzinfo=ZoneInfo("Africa/Monrovia"))), "payload.x would arrive with another value"),
+        (Sparse, Sparse(balance=-5), "payload.balance would arrive as its default"),
     ],
 )
 def test_changed_value_is_rejected(kind, value, reason):
@@ -240,6 +247,12 @@ def test_payload_and_step_keep_a_zone(fastqueue_client, kind, value):
     queue = fastqueue_client.queue("jobs", payload=kind).create(max_attempts=1, keep_finished=60)
     with working(queue, plan):
         assert queue.send(value).result(PATIENCE) == [repr(value)] * 3
+
+
+def test_model_can_convert_a_time_to_utc_in_the_hour_that_comes_twice():
+    model, value = in_model(datetime, TWICE, ser_json_temporal="seconds")
+    codec = Codec("payload", model)
+    assert codec.decode(codec.encode(value)).x == TWICE.astimezone(UTC)
 
 
 def test_time_with_a_zone_is_refused_where_it_would_arrive_naive():

@@ -6,7 +6,7 @@ import types
 import typing
 from collections import deque
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from datetime import datetime
+from datetime import UTC, datetime
 from typing import Any, NoReturn
 
 from .._errors import invalid
@@ -17,6 +17,7 @@ Path = tuple[Any, ...]  # the name and the type of the whole value, and then key
 
 ASTERISKS = "**********"  # what Pydantic writes for a secret
 _AS_ASTERISKS = "arrive as asterisks. Give the field a serializer, or use str"
+_EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 _SEQUENCES = (list, tuple, deque)
 _SETS = (set, frozenset)
 _UNTYPED = (Any, object, dict, list, tuple, Mapping, Sequence)  # without arguments, they say nothing about their parts
@@ -125,7 +126,7 @@ def _check_record(sent: Any, read: Any, path: Path, is_exact: bool) -> None:
 
 
 def _check_unequal(sent: Any, read: Any, path: Path, is_exact: bool) -> None:
-    if isinstance(sent, datetime) and isinstance(read, datetime) and sent.isoformat() == read.isoformat():
+    if isinstance(sent, datetime) and isinstance(read, datetime) and sent.tzinfo and read.tzinfo and sent - _EPOCH == read - _EPOCH:
         return  # == fails in the hour that comes twice.
     if _is_untyped(path):
         if _has_secret(sent) and ASTERISKS in repr(read):
