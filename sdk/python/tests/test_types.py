@@ -4,7 +4,7 @@ import threading
 from dataclasses import dataclass, field
 from datetime import UTC, date, datetime, timedelta
 from decimal import Decimal
-from typing import Literal, NotRequired, Required, TypedDict
+from typing import Annotated, Literal, NotRequired, Required, TypedDict
 from uuid import UUID, uuid4
 
 import pydantic
@@ -263,3 +263,12 @@ def test_call_finds_its_items_by_the_hashes_of_their_plain_json(fastqueue_client
 def test_string_goes_to_the_first_type_of_a_union(kind, value):
     codec = Codec("payload", kind)
     assert repr(codec.decode(codec.encode(value))) == repr(value)
+
+
+@pytest.mark.parametrize("data", [{"type": "s3", "config": "eu"}, {"type": "model", "cls": "Bert"}, {"type": "union"}])
+def test_default_or_example_can_look_like_a_part_of_a_schema(data):
+    described = Annotated[dict[str, str], pydantic.Field(examples=[data])]
+    model = pydantic.create_model("Model", default=(dict[str, str], data), metadata=(described, ...))
+    codec = Codec("payload", tuple[model, described])
+    value = (model(metadata=data), data)
+    assert codec.decode(codec.encode(value)) == value
