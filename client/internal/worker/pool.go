@@ -56,6 +56,7 @@ type offer struct {
 	owed         int       // jobs that must come by due
 	due          time.Time // zero: the offer is not open
 	emptyAt      time.Time // when an offer was last overdue; zero: the latest one was filled
+	servedAt     time.Time // when a job last got a slot; zero in a fixed order
 }
 
 func (o *offer) seemsEmpty() bool { return !o.emptyAt.IsZero() }
@@ -98,6 +99,7 @@ func (p *pool) served(w *Worker) {
 	if !p.inOrder {
 		i := slices.Index(p.order, w)
 		p.order = append(slices.Delete(p.order, i, i+1), w)
+		w.offer.servedAt = time.Now()
 	}
 }
 
@@ -198,8 +200,8 @@ func (p *pool) planFast(soon, wanted int) {
 func (p *pool) planSlow(now time.Time, soon int) {
 	free, waiting := p.free()
 	free -= waiting
-	if !p.inOrder && soon >= 2*p.size { // in steps of all slots, so that offers seldom change
-		free = (free + soon - p.size) / p.size * p.size
+	if !p.inOrder && soon >= 2*p.size {
+		free += soon - p.size
 	}
 	if free < 0 {
 		p.misses = 0
@@ -226,7 +228,11 @@ func (p *pool) planSlow(now time.Time, soon int) {
 		}
 	}
 	for _, w := range p.order {
-		if w.offer.seemsEmpty() {
+		switch {
+		case !w.offer.seemsEmpty():
+		case now.Sub(w.offer.servedAt) < aheadTime: // its next job may wait for the last one, as in a FIFO group
+			w.offer.planned = max(0, min(w.room(), free))
+		default:
 			w.offer.planned = max(0, min(w.room(), free, left))
 		}
 	}

@@ -68,6 +68,39 @@ func TestPartialDeliveryEndsOnlyATurn(t *testing.T) {
 	}
 }
 
+// A FIFO queue with one group never fills an offer, because its next job comes only after the previous one.
+func TestQueueWithPartialDeliveriesSharesOffersWhileItsJobsBegin(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, _ := sharedWorkers(t, 3, 4, false)
+		fifo, next := p.order[0], p.order[1]
+		p.delivered(fifo, 1)
+		p.served(fifo)
+		p.plan()
+		if fifo.offer.slots != 4 || next.offer.slots != 4 {
+			t.Errorf("the FIFO queue has an offer of %d, and the next one of %d, want 4 for both", fifo.offer.slots, next.offer.slots)
+		}
+		p.timer.Stop()
+		time.Sleep(aheadTime)
+		p.plan()
+		if fifo.offer.slots != 0 {
+			t.Errorf("a queue whose jobs have stopped coming has an offer of %d, want 0", fifo.offer.slots)
+		}
+	})
+}
+
+// With larger steps, each turn would fill all slots, and a queue that limits its leases would get few of them.
+func TestEachPrefetchedJobThatBeginsMakesRoomForOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, _ := sharedWorkers(t, 20, 4, false)
+		p.ended(aheadTime / 2)
+		p.order[0].waiting = make([]*Job, 7)
+		p.plan()
+		if got := offered(p); got != 1 {
+			t.Errorf("the offers are for %d jobs, want 1", got)
+		}
+	})
+}
+
 func TestTurnsFetchWhatCanBeginSoon(t *testing.T) {
 	for inOrder, want := range map[bool]int{false: 40, true: 2} {
 		synctest.Test(t, func(t *testing.T) {
