@@ -126,6 +126,26 @@ def test_a_queue_fetches_ahead_only_while_the_others_are_empty():
     asyncio.run(check())
 
 
+@pytest.mark.parametrize(("begun", "offer"), [(1, 4), (0, 0)])
+def test_a_queue_that_cannot_fill_an_offer_shares_those_of_others_while_its_jobs_begin(begun, offer):
+    async def check():
+        share = Share(4, True, Mock(), Mock())
+        first, fifo, last = (Mock(concurrency=4, held=0, load=lambda: (0, 0, 0), own_room=lambda: (4, 0)) for _ in range(3))
+        for one in fifo, first, last:
+            share.add(one)
+        share._plan(0)
+        share.deliver(fifo, 1)
+        fifo.load = lambda: (0, 0, begun)
+        share.begin(fifo, 0)
+        assert [share.room(one)[0] for one in (first, fifo, last)] == [4, offer, 0]
+        share.deliver(first, 4)
+        share.begin(first, 1)
+        share.begin(fifo, 2)  # out of turn, so the next turn is still that of the last queue
+        assert [share.room(one)[0] for one in (first, last)] == [0, 4]
+
+    asyncio.run(check())
+
+
 def test_until_empty_follows_jobs_but_skips_paused_and_delayed_ones(queues, fastqueue_client, key_with):
     paused = fastqueue_client.queue("paused").create(paused=True)
     paused.send(1)

@@ -79,7 +79,12 @@ final class Share {
 
   void begin(Slots member, double now) {
     if (takesTurns && now - turned > SHORTEST_TURN) {
-      Collections.rotate(line, -line.indexOf(member) - 1);
+      int at = line.indexOf(member);
+      if (offers.get(member).emptyAt == Clock.NEVER) {
+        Collections.rotate(line, -at - 1);
+      } else { // it has not had the turn, so the others keep their places
+        line.add(line.remove(at));
+      }
       turned = now;
       startOthers(member);
     }
@@ -137,8 +142,7 @@ final class Share {
     int busy = sum(one -> offers.get(one).emptyAt == Clock.NEVER ? 1 : 0);
     boolean isFast = pace >= limit * Math.max(4, busy / 2.0);
     int taken = sum(one -> one.running() + one.ready());
-    // Short jobs are fetched in steps of all slots, so that offers seldom change.
-    int most = takesTurns && pace >= 2 * limit ? (pace - taken) / limit * limit : limit - taken;
+    int most = (takesTurns && pace >= 2 * limit ? pace : limit) - taken;
     misses = most < 0 ? 0 : misses;
     long more = misses * misses - (takesTurns ? 1 : 16); // a few queues keep their priorities
     long left = isFast ? limit : most + Math.min(most, limit) * Math.max(more, 0);
@@ -148,10 +152,12 @@ final class Share {
       Offer offer = offers.get(one);
       Room room = one.ownRoom();
       boolean seemsEmpty = offer.emptyAt < Clock.NEVER;
-      if (left <= 0 || (isAsking && !seemsEmpty)) {
+      // The next job of a queue can wait for one that has just begun, as in a FIFO group.
+      long open = seemsEmpty && takesTurns && one.pace() > 0 ? Math.max(left, most) : left;
+      if (open <= 0 || (isAsking && !seemsEmpty)) {
         room = new Room(0, 0);
       } else if (!isFast) {
-        room = new Room(Math.max(Math.min(room.free(), Math.min(most, left)), 0), 0);
+        room = new Room(Math.max(Math.min(room.free(), Math.min(most, open)), 0), 0);
         left -= seemsEmpty ? 0 : room.free();
         isAsking |= room.free() > 0 && now - offer.emptyAt > FRESH;
       } else if (!takesTurns

@@ -66,7 +66,7 @@ final class Slots {
   private boolean isDrained;
   private boolean isStarting; // a thread is about to take a job. It wakes the next one
   private boolean isStalled; // no thread has come although slots were free
-  private int begun; // in this tick
+  int begun; // in this tick
   private int begunBefore;
   private double lastHeartbeat = Clock.now();
 

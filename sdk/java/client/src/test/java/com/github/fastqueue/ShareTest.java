@@ -38,6 +38,37 @@ class ShareTest {
     assertEquals(1, askedAfterOneJob());
   }
 
+  @Test
+  void queueThatCannotFillAnOfferSharesThoseOfOthersWhileItsJobsBegin(FastQueue client) {
+    shareSlots(client, 3, 4, true);
+    askedAfterOneJob();
+    share.begin(queues.get(0), now);
+    assertEquals(List.of(0L, 4L, 0L), offers());
+    queues.get(0).begun = 1;
+    assertEquals(List.of(4L, 4L, 0L), offers());
+  }
+
+  @Test
+  void jobThatBeginsOutOfTurnLeavesTheTurnAlone(FastQueue client) {
+    shareSlots(client, 3, 4, true);
+    askedAfterOneJob();
+    share.begin(queues.get(1), now);
+    share.begin(queues.get(0), now + 1);
+    assertEquals(List.of(0L, 0L, 4L), offers());
+  }
+
+  @Test
+  void prefetchingGoesInStepsOfOneJob(FastQueue client) {
+    shareSlots(client, 3, 4, true);
+    queues.get(0).begun = 9;
+    assertEquals(List.of(4L, 4L, 1L), offers());
+  }
+
+  private List<Long> offers() {
+    share.plan(now);
+    return queues.stream().map(queue -> share.room(queue).free()).toList();
+  }
+
   private void shareSlots(FastQueue client, int count, int slots, boolean takesTurns) {
     var shift = new Shift();
     var session = new Session(client.settings, shift.loop, error -> {});
