@@ -34,6 +34,12 @@ def write_after_pause(stream, write, write_now=Stream.write):
     stream._loop.call_soon_threadsafe(write_now, stream, write)
 
 
+def die_at_return(stream, write, write_now=Stream.write):
+    if write.action == "ReturnMessage":
+        os.killpg(0, signal.SIGKILL)
+    write_now(stream, write)
+
+
 def make(prefix, **settings):
     app = Celery("shop", broker=f"fastqueue:///{prefix}", backend=f"fastqueue:///{prefix}", set_as_current=False)
     app.conf.task_routes = [wait_at_gate]
@@ -42,7 +48,11 @@ def make(prefix, **settings):
         app.conf.task_queues = [Queue("celery"), Broadcast("all")]
 
     if app.conf.get("dies_before_replacing"):
-        fastqueue.celery.Backend._may_replace = lambda *_: os.killpg(0, signal.SIGKILL)
+        fastqueue.celery.Backend._look = lambda *_: os.killpg(0, signal.SIGKILL)
+    if app.conf.get("all_short"):  # also on a busy machine
+        fastqueue.celery._carry._LONGEST_TASK = fastqueue.celery._carry._LOOK_SECONDS = 600
+    if app.conf.get("dies_at_return"):
+        Stream.write = die_at_return
     if app.conf.get("slow_deletes"):
         Stream.write = write_after_pause
     if app.conf.get("passes_context"):

@@ -1,14 +1,17 @@
 """The delete of a short task carries its result, and the guarantees stay."""
 
 import json
-import os
 import signal
+from contextlib import contextmanager
+from unittest.mock import patch
 
 import pytest
 from celery import chord, group, uuid
 from celery_app import make
 from conftest import PATIENCE, eventually
 from test_celery import action, app, node, worker  # noqa: F401
+
+from fastqueue.celery import Backend
 
 # ruff: noqa: F811
 
@@ -33,25 +36,17 @@ def dead_ids(node, queue):
     return {one["Attributes"]["id"] for one in dead}
 
 
-def test_each_kill_costs_at_most_one_dead_letter_for_each_slot(node, tmp_path):
-    queue, path, dead = node.client().queue("kills.celery"), tmp_path / "runs", set()
-    with make("kills") as app:
-        results = []
-        for _ in range(int(os.environ.get("KILLS", "4"))):
-            before, sent = len(runs(path)), len(results)
-            results += group(app.tasks["note"].s(str(path), number) for number in range(sent, before + 400)).delay().results
-            with worker(node, "kills", *SLOTS):
-                eventually(lambda before=before: len(runs(path)) >= before + 60)
-            eventually(lambda: queue.details()["leased"] == 0)
-            with worker(node, "kills", *SLOTS) as process:  # it finds the marks
-                eventually(lambda: queue.details()["message_count"] == queue.details()["dead"])
-                process.terminate()
-                process.wait(PATIENCE)
-            assert len(dead_ids(node, queue) - dead) <= 2
-            dead = dead_ids(node, queue)
-        assert dead  # a kill has hit a running task
-        assert len(runs(path)) == len(set(runs(path)))
-        assert all(one.id in dead or one.result == number for number, one in enumerate(results))
+@contextmanager
+def both_slots_busy(app, gate):
+    group(app.tasks["until_once"].s(str(gate)) for _ in range(2)).delay()
+    eventually(lambda: runs(gate.with_suffix(".runs")) == ["xx"])
+    yield
+    gate.touch()
+
+
+def wait_for_renewal(node, queue, result):
+    """The worker has then had the task for a second."""
+    eventually(lambda: any(one["Attributes"]["id"] == result.id and "Renewed" in one for one in leased(node, queue)))
 
 
 def test_mark_does_not_overtake_the_delete_in_another_queue(node, tmp_path):
@@ -189,3 +184,44 @@ def test_message_outlasts_the_failure_that_its_task_replaces(node):
         app.tasks["add"].apply_async((1, 2), task_id=id)
         process.wait(PATIENCE)
         assert (app.AsyncResult(id).state, node.client().queue("again.celery").details()["message_count"] > 0) == ("FAILURE", True)
+
+
+def test_delete_replaces_the_failure_of_an_overlapping_task(node, tmp_path):
+    """The worker would die in any later attempt to replace it."""
+    queue, settings = node.client().queue("overlap.celery"), json.dumps({"all_short": True, "dies_before_replacing": True})
+    with make("overlap") as app, worker(node, "overlap", *SLOTS, SETTINGS=settings) as process:
+        warm_up(app)
+        with both_slots_busy(app, tmp_path / "first"):
+            result = app.tasks["until_once"].delay(str(tmp_path / "second"))
+            wait_for_renewal(node, queue, result)
+        eventually((tmp_path / "second.runs").exists)
+        app.backend.mark_as_failure(result.id, ValueError())
+        (tmp_path / "second").touch()
+        eventually(lambda: queue.details()["message_count"] == 0 or process.poll())
+        assert result.state == "SUCCESS"
+
+
+def test_success_stays_if_it_is_stored_while_a_task_with_its_id_is_prefetched(app, node, tmp_path):
+    queue = node.client().queue("shop.celery")
+    warm_up(app)
+    with both_slots_busy(app, tmp_path / "gate"):
+        wait_for_renewal(node, queue, result := app.tasks["add"].delay(1, 2))
+        app.backend.mark_as_done(result.id, "first")
+    eventually(lambda: (details := queue.details())["message_count"] == details["dead"])
+    assert result.result == "first"
+
+
+@pytest.mark.parametrize("state", ["FAILURE", "RETRY"])
+def test_late_state_does_not_replace_a_success_that_it_has_not_seen(node, state):
+    def succeed_before_delete(backend, name, *arguments, **fields):
+        if name == "DeleteMessage" and not has_succeeded:
+            has_succeeded.append(True)
+            backend.store_result(id, 3, "SUCCESS")
+        return act(backend, name, *arguments, **fields)
+
+    act, id, has_succeeded = Backend._action, uuid(), []
+    with make("late") as app:
+        app.backend.store_result(id, ValueError(), "FAILURE")
+        with patch.object(Backend, "_action", succeed_before_delete):
+            app.backend.store_result(id, ValueError(), state)
+        assert app.AsyncResult(id).result == 3

@@ -26,6 +26,7 @@ from ._time_limit import as_task
 
 _PROPERTY = "fastqueue_carries"
 _LONGEST_TASK = 0.1  # seconds. A longer task gains nothing, so its result does not depend on the main process
+_LOOK_SECONDS = 0.5  # for which a look at the result of a task counts
 _LONGEST_BODY = 16_000
 _REST_SECONDS = 60  # after a refusal, so that tasks wait for room in their slots
 
@@ -114,13 +115,14 @@ def _applies(request: Any, pool: Any) -> bool:
 
 
 def look_for_result(request: Any, pool: Any) -> None:
-    """Runs when a task arrives. A follow-up job cannot replace the failure of an earlier task with the same ID."""
-    message, task = request.message, request.task
+    """Runs when a task arrives. The follow-up job replaces any result, but a success of an earlier task with the same ID must stay."""
+    message, task, asked = request.message, request.task, time.monotonic()
 
     def note(error: FastQueueError | None) -> None:
         global _refused_at
-        message.lacks_result = isinstance(error, NotFoundError)
-        if isinstance(error, AuthError):
+        if isinstance(error, NotFoundError):
+            message.had_no_result_at = asked
+        elif isinstance(error, AuthError):
             _refused_at = time.monotonic()
 
     if (request.group or not task.ignore_result) and _applies(request, pool) and not _has_hooks(task):
@@ -128,7 +130,8 @@ def look_for_result(request: Any, pool: Any) -> None:
 
 
 def allow(request: Any, pool: Any) -> None:
-    request.request_dict["properties"][_PROPERTY] = request.message.lacks_result and _applies(request, pool)
+    lacks_result = time.monotonic() - request.message.had_no_result_at < _LOOK_SECONDS
+    request.request_dict["properties"][_PROPERTY] = lacks_result and _applies(request, pool)
 
 
 def after_delete(request: Any, held: list[Held], sent: Sequence[dict[str, Any]]) -> Future[None] | None:
@@ -152,7 +155,7 @@ def after_delete(request: Any, held: list[Held], sent: Sequence[dict[str, Any]])
     if not sent:
         _refused_at = time.monotonic()
         return _threads.submit(complete)
-    if "Duplicate" in sent[0] or held[-1].method != "_store":
+    if held[-1].method != "_store":
         _threads.submit(complete)
     else:
         message.consumer.finish(message.lease, None)

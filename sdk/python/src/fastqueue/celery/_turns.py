@@ -1,0 +1,104 @@
+"""Keeps a worker from having more marked tasks than slots, because a kill makes a dead letter of each marked task.
+
+A task without acks_late gets its mark just before it begins. The mark follows the end of the slot's previous task on the same
+connection, so the two share a commit. But the cluster can refuse a delete that carries a result, and still store the mark.
+So such a mark names the previous task, and its own task begins only after that delete. While the named task exists, the mark is void.
+"""
+
+from collections import deque
+from collections.abc import Callable
+from concurrent.futures import Future
+from typing import Any, NamedTuple
+
+from .._client import Queue
+from .._errors import AuthError, NotFoundError
+from .._job import Job
+from ._prefetch import PrefetchSlots
+
+_PLAIN_MARK = "task"
+_GROWTH_SECONDS = 1  # between two looks at the size of the pool, while tasks wait for it
+_DELETED: Future[Future[None] | None] = Future()
+_DELETED.set_result(None)
+
+
+class Vacancy(NamedTuple):
+    """A slot of the pool in which a marked task has ended."""
+
+    slots: PrefetchSlots  # of that task
+    mark: str = _PLAIN_MARK  # for the next task
+    refusal: Future[Future[None] | None] = _DELETED  # of its delete. That yields the work which stores its result instead
+
+
+def mark_after(job: Job[Any]) -> str:
+    return f"after {job.queue} {job.id}"
+
+
+def is_void(queue: Queue[str, str], mark: str) -> bool:
+    """Reports whether a task with that mark cannot have begun."""
+    match mark.split():
+        case ["after", name, id]:
+            try:
+                return Queue[str, str](queue._api, name, None, None, text=True).job(id).status().state in (
+                    "delayed",
+                    "ready",
+                    "leased",
+                    "dead",
+                )
+            except AuthError, NotFoundError:
+                pass
+    return False
+
+
+class Turns:
+    """Counts the marked tasks of the pool prefork.
+
+    Celery's own count cannot serve: it frees a further slot for each process that exits or is added, as with max_tasks_per_child.
+    """
+
+    def __init__(self, call_soon: Callable[[Callable[[], None]], None]) -> None:
+        self._call_soon = call_soon
+        self._vacancies: list[Vacancy] = []  # any thread can add or take one
+        self._started: set[str] = set()  # by delivery tag, like the next one
+        self._waiting: deque[tuple[str, Callable[[], None]]] = deque()
+        self._consumer: Any = None
+        self._has_timer = False
+
+    def take_vacancy(self, own: PrefetchSlots) -> Vacancy:
+        try:
+            vacancy = self._vacancies.pop()
+        except IndexError:
+            return Vacancy(own)
+        is_settled = vacancy.refusal.done() and (not (storing := vacancy.refusal.result()) or storing.done())
+        return Vacancy(vacancy.slots) if is_settled else vacancy
+
+    def enter(self, tag: str, start: Callable[[], None], consumer: Any) -> None:
+        """Calls `start` in the event loop of Celery's consumer, when its pool has a slot without a marked task.
+
+        That is never immediately, because the pool offers a slot just before it reports the end of that slot's last task.
+        """
+        self._consumer = consumer
+        self._waiting.append((tag, start))
+        self._call_soon(self._start_next)
+
+    def leave(self, tag: str, vacancy: Vacancy) -> None:
+        """Call it after the write that ends a marked task is queued."""
+        self._vacancies.append(vacancy)
+        self._started.discard(tag)
+        if self._waiting:
+            self._call_soon(self._start_next)
+
+    def close(self) -> None:
+        self._waiting.clear()
+
+    def _start_next(self) -> None:
+        while self._waiting and len(self._started) < self._consumer.pool.num_processes:
+            tag, start = self._waiting.popleft()
+            self._started.add(tag)
+            start()
+        if self._waiting and not self._has_timer:
+            self._has_timer = True
+            self._consumer.hub.call_later(_GROWTH_SECONDS, self._look_again)
+
+    def _look_again(self) -> None:
+        self._has_timer = False
+        self._start_next()
