@@ -50,7 +50,7 @@ def make(prefix, **settings):
     if app.conf.get("dies_before_replacing"):
         fastqueue.celery.Backend._look = lambda *_: os.killpg(0, signal.SIGKILL)
     if app.conf.get("all_short"):  # also on a busy machine
-        fastqueue.celery._carry._LONGEST_TASK = fastqueue.celery._carry._LOOK_SECONDS = 600
+        fastqueue.celery._carry._LONGEST_TASK = fastqueue.celery._earlier_results._VALID_SECONDS = 600
     if app.conf.get("dies_at_return"):
         Stream.write = die_at_return
     if app.conf.get("slow_deletes"):

@@ -17,16 +17,16 @@ from celery import current_app, signals
 from celery._state import get_current_task
 
 from .. import _clock as time
-from .._errors import AuthError, FastQueueError, NotFoundError
+from .._errors import AuthError
 from .._net._calls import log
 from .._operations import Sent
 from .._reason import describe
 from . import _stall
+from ._earlier_results import look_of
 from ._time_limit import as_task
 
 _PROPERTY = "fastqueue_carries"
 _LONGEST_TASK = 0.1  # seconds. A longer task gains nothing, so its result does not depend on the main process
-_LOOK_SECONDS = 0.5  # for which a look at the result of a task counts
 _LONGEST_BODY = 16_000
 _REST_SECONDS = 60  # after a refusal, so that tasks wait for room in their slots
 
@@ -115,23 +115,23 @@ def _applies(request: Any, pool: Any) -> bool:
 
 
 def look_for_result(request: Any, pool: Any) -> None:
-    """Runs when a task arrives. The follow-up job replaces any result, but a success of an earlier task with the same ID must stay."""
-    message, task, asked = request.message, request.task, time.monotonic()
-
-    def note(error: FastQueueError | None) -> None:
-        global _refused_at
-        if isinstance(error, NotFoundError):
-            message.had_no_result_at = asked
-        elif isinstance(error, AuthError):
-            _refused_at = time.monotonic()
-
-    if (request.group or not task.ignore_result) and _applies(request, pool) and not _has_hooks(task):
-        message.consumer.slots.peek(*task.backend._place_of(request.id), note)
+    """Runs when a task arrives. Later tasks with its name get their looks with their delivery."""
+    message, task, results = request.message.lease.job._message, request.task, request.message.consumer.slots.earlier_results
+    if (request.group or not task.ignore_result) and not look_of(message, request.id) and _applies(request, pool) and not _has_hooks(task):
+        results.look(message, request.id, task.backend)
+        if not task.ignore_result:
+            results.backends[task.name] = task.backend
 
 
 def allow(request: Any, pool: Any) -> None:
-    lacks_result = time.monotonic() - request.message.had_no_result_at < _LOOK_SECONDS
-    request.request_dict["properties"][_PROPERTY] = lacks_result and _applies(request, pool)
+    global _refused_at
+    look = look_of(request.message.lease.job._message, request.id)
+    if look and isinstance(look.error, AuthError):
+        _refused_at = time.monotonic()
+    if look and not _applies(request, pool):
+        request.message.consumer.slots.earlier_results.backends.pop(request.task.name, None)
+        look = None
+    request.request_dict["properties"][_PROPERTY] = bool(look and look.shows_no_result)
 
 
 def after_delete(request: Any, held: list[Held], sent: Sequence[dict[str, Any]]) -> Future[None] | None:
