@@ -163,6 +163,11 @@ def make(prefix, **settings):
             runs.write(f"{number} ")
         return number
 
+    @app.task(shared=False, name="stores_success", bind=True)
+    def stores_success(self):
+        self.update_state(state="SUCCESS", meta="stored")
+        return "returned"
+
     def note_state(task, _value, id, args, _kwargs):
         note(args[0], app.AsyncResult(id).state)
 

@@ -108,6 +108,13 @@ def test_success_replaces_a_failure_but_no_success(app, node):
         eventually(lambda expected=expected: expected in (app.AsyncResult("reused").state, app.AsyncResult("reused").result))
 
 
+def test_success_stays_if_its_own_task_has_stored_it(app, node):
+    warm_up(app)
+    results = group(app.tasks["stores_success"].s() for _ in range(10)).delay().results
+    eventually(lambda: (details := node.client().queue("shop.celery").details())["message_count"] == details["dead"])
+    assert [one.result for one in results] == ["stored"] * 10
+
+
 def test_hook_finds_the_result(app, tmp_path):
     warm_up(app)
     group(app.tasks["hooked"].s(str(tmp_path / "runs"), 0) for _ in range(20)).delay()

@@ -77,6 +77,13 @@ def holding(request: Any, caller: str) -> Iterator[None]:
         _is_holding.set(False)
 
 
+def note_final_state() -> None:
+    """A task that stores a final state by itself does not carry its result, which would replace even a success."""
+    global _began
+    if not _is_holding.get():
+        _began = -math.inf
+
+
 def _has_hooks(task: Any) -> bool:
     """Celery's own receiver for Django only closes connections."""
     receivers = [*signals.task_success._live_receivers(task), *signals.task_postrun._live_receivers(task)]
