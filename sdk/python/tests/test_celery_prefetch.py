@@ -7,6 +7,8 @@ from contextlib import closing
 from unittest.mock import Mock
 
 import pytest
+from celery import Celery
+from conftest import eventually
 
 from fastqueue._outcome import DELETE
 from fastqueue.celery._prefetch import PrefetchSlots
@@ -50,3 +52,21 @@ def test_slow_tasks_are_replaced_at_once_and_not_fetched_ahead(slots: PrefetchSl
 
 def test_acknowledgements_are_deferred(slots: PrefetchSlots) -> None:
     assert '"Patient":true' in slots.subscription
+
+
+@pytest.mark.parametrize(("own_setting", "is_patient"), [(True, True), (False, False)])
+def test_acknowledgements_are_urgent_if_a_mark_could_overtake_them(fastqueue_node, monkeypatch, own_setting, is_patient):
+    for name, value in fastqueue_node.env.items():
+        monkeypatch.setenv(name, value)
+    monkeypatch.setattr("fastqueue.celery._cluster._is_worker", True)
+    with Celery(broker=f"fastqueue:///urgent{own_setting}", set_as_current=False) as app, app.connection_for_read() as connection:
+        app.conf.task_acks_late = True
+
+        @app.task(shared=False, acks_late=own_setting)
+        def own(): ...
+
+        app.finalize()
+        with app.amqp.TaskConsumer(connection):
+            ((consumer, _, _),) = connection.default_channel._subscribed.values()
+            eventually(lambda: consumer._slots)
+            assert ('"Patient":true' in consumer.slots.subscription) == is_patient
