@@ -32,7 +32,10 @@ func (t Terminal) Write(p []byte) (int, error) {
 
 // isControl reports whether a character can break a line, control a terminal, or change the direction of a text.
 func isControl(r rune) bool {
-	return unicode.In(r, unicode.Cc, unicode.Bidi_Control, unicode.Zl, unicode.Zp)
+	if r <= unicode.MaxLatin1 { // the tables would take a quarter of the time of a long list
+		return unicode.IsControl(r)
+	}
+	return unicode.In(r, unicode.Bidi_Control, unicode.Zl, unicode.Zp)
 }
 
 // OneLine quotes a foreign text that could forge another line or column, also in a pipe.
