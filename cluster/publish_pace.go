@@ -43,18 +43,17 @@ func (n *Node) pauseAfter(c *fsmpb.Command, began, deadline time.Time) time.Dura
 	if f := n.FSM(); f == nil || f.PublishedBytes(c) < heavyPublishBytes {
 		return 0
 	}
-	return min(n.publishPace.add(began), time.Until(deadline)/4)
+	return min(n.publishPace.add(began), time.Until(deadline)/6)
 }
 
-// sitOut first waits for the store to catch up, for between half a pause and two, because other
-// queues gain little while flushes take the CPUs and the disk. Then it waits for the pause.
+// sitOut waits for a pause, and for up to four times as long again while the store catches up.
+// Other queues gain little while flushes take the CPUs and the disk.
 func (n *Node) sitOut(pause time.Duration) {
-	end := time.Now().Add(2 * pause)
-	time.Sleep(pause / 2) // the flush may not have begun
-	for time.Now().Before(end) && n.FSM().StoreIsBusy() {
+	time.Sleep(pause / 2)
+	for end := time.Now().Add(4 * pause); time.Now().Before(end) && n.FSM().StoreIsBusy(); {
 		time.Sleep(5 * time.Millisecond)
 	}
-	time.Sleep(pause)
+	time.Sleep(pause / 2)
 }
 
 // proposePaced is proposeWhole with the pause. Commands without a deadline have no client.
