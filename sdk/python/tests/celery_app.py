@@ -19,6 +19,11 @@ from fastqueue._net._stream import Stream
 fastqueue.celery._access._LOOK_SECONDS = 0.1
 
 
+class UnprintableError(Exception):
+    def __str__(self):
+        return self.args[0]  # a number
+
+
 def wait_at_gate(name, args, kwargs, options, **_):
     """A router that holds up the send of a task until the file in its argument `gate` exists."""
     if gate := (kwargs or {}).get("gate"):
@@ -89,6 +94,11 @@ def make(prefix, **settings):
 
     app.task(shared=False, name="read_late", acks_late=True)(read.run)
     app.task(shared=False, name="read_expected", throws=(FileNotFoundError,))(read.run)
+    app.task(shared=False, name="read_without_throws", throws=None)(read.run)
+
+    @app.task(shared=False, name="unprintable")
+    def unprintable():
+        raise UnprintableError(404)
 
     @app.task(shared=False, name="third_time", bind=True)
     def third_time(self):

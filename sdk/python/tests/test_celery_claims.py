@@ -130,6 +130,17 @@ def test_each_end_of_a_task_without_acks_late_frees_its_message(node, tmp_path):
     assert sorted(one["Failures"][-1]["Error"].partition(":")[0] for one in dead) == ["Reject", "TimeLimitExceeded"]
 
 
+@pytest.mark.parametrize(
+    ("name", "arguments", "error"), [("unprintable", [], "UnprintableError"), ("read_without_throws", [""], "FileNotFoundError")]
+)
+def test_unusual_failure_is_a_dead_letter_and_frees_its_slot(node, name, arguments, error):
+    with make(name) as app, worker(node, name, "--concurrency", "1"):
+        app.tasks[name].delay(*arguments)
+        assert app.tasks["add"].delay(1, 2).get(PATIENCE) == 3
+    (dead,) = action(node, f"{name}.celery", Action="PeekMessage", Filter={"State": "dead"})["Messages"]
+    assert dead["Failures"][-1]["Error"].startswith(error)
+
+
 def test_task_is_acknowledged_although_its_retry_arrives_before_it_ends(node, tmp_path):
     """Celery keeps one request for each ID, and the pool of threads keeps none."""
     queue = node.client().queue("overtaken.celery").create()
