@@ -45,6 +45,13 @@ def die_at_return(stream, write, write_now=Stream.write):
     write_now(stream, write)
 
 
+def reconnect_at_signal(sender, **_):
+    def fail():
+        raise fastqueue.UnavailableError("as after a long outage", code="unavailable")
+
+    signal.signal(signal.SIGUSR2, lambda *_: sender.task_consumer.channel.call_soon(fail))
+
+
 def make(prefix, **settings):
     app = Celery("shop", broker=f"fastqueue:///{prefix}", backend=f"fastqueue:///{prefix}", set_as_current=False)
     app.conf.task_routes = [wait_at_gate]
@@ -58,6 +65,8 @@ def make(prefix, **settings):
         fastqueue.celery._carry._LONGEST_TASK = fastqueue.celery._earlier_results._VALID_SECONDS = 600
     if app.conf.get("dies_at_return"):
         Stream.write = die_at_return
+    if app.conf.get("reconnects"):
+        signals.worker_ready.connect(reconnect_at_signal)
     if app.conf.get("slow_deletes"):
         Stream.write = write_after_pause
     if app.conf.get("passes_context"):

@@ -5,6 +5,7 @@ The environment variable KILLS sets the number of kills for each kind of worker.
 
 import json
 import os
+import signal
 from collections import Counter
 
 import pytest
@@ -12,7 +13,7 @@ from celery import group
 from celery_app import make
 from conftest import PATIENCE, eventually
 from test_celery import action, node, worker  # noqa: F401
-from test_celery_short_tasks import SLOTS, dead_ids, runs, warm_up
+from test_celery_short_tasks import SLOTS, dead_ids, runs, wait_for_renewal, warm_up
 
 # ruff: noqa: F811
 
@@ -60,6 +61,26 @@ def test_new_pool_processes_add_no_slots(node, tmp_path):
         gate.touch()
         assert len(finish(node, "replaced")) == 2
     assert runs(tmp_path / "gate.runs") == ["x" * 8]
+
+
+@pytest.mark.parametrize("is_killed", [True, False])
+def test_reconnect_neither_adds_nor_loses_slots(node, tmp_path, is_killed):
+    gate, log, prefix = tmp_path / "gate", tmp_path / "log", f"reconnected{is_killed}"
+    flags = (*SLOTS, "--loglevel", "info", "--logfile", log)
+    with make(prefix) as app:
+        with worker(node, prefix, *flags, SETTINGS=json.dumps({"reconnects": True})) as process:
+            group(app.tasks["until_once"].s(str(gate)) for _ in range(2)).delay()
+            eventually(lambda: runs(tmp_path / "gate.runs") == ["xx"])
+            process.send_signal(signal.SIGUSR2)
+            eventually(lambda: log.read_text().count("Connected to") == 2)
+            results = group(app.tasks["add"].s(1, 2) for _ in range(2)).delay()
+            for result in results.results:
+                wait_for_renewal(node, node.client().queue(f"{prefix}.celery"), result)
+            if not is_killed:
+                gate.touch()
+                assert results.get(PATIENCE) == [3, 3]
+        if is_killed:
+            assert len(finish(node, prefix)) == 2
 
 
 def test_waiting_tasks_use_a_pool_that_has_grown(node, tmp_path):

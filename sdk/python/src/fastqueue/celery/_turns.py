@@ -16,7 +16,7 @@ from .._job import Job
 from ._prefetch import PrefetchSlots
 
 _PLAIN_MARK = "task"
-_GROWTH_SECONDS = 1  # between two looks at the size of the pool, while tasks wait for it
+_LOOK_SECONDS = 1  # between two looks at the pool, while tasks wait for it
 _DELETED: Future[Future[None] | None] = Future()
 _DELETED.set_result(None)
 
@@ -53,6 +53,7 @@ class Turns:
     """Counts the marked tasks of the pool prefork.
 
     Celery's own count cannot serve: it frees a further slot for each process that exits or is added, as with max_tasks_per_child.
+    It also frees all slots when it reconnects, although their tasks keep running.
     """
 
     def __init__(self, call_soon: Callable[[Callable[[], None]], None]) -> None:
@@ -60,6 +61,7 @@ class Turns:
         self._vacancies: list[Vacancy] = []  # any thread can add or take one
         self._started: set[str] = set()  # by delivery tag, like the next one
         self._waiting: deque[tuple[str, Callable[[], None]]] = deque()
+        self._earlier_jobs: list[Any] = []  # of the pool. They can be marked tasks of an earlier channel
         self._consumer: Any = None
         self._has_timer = False
 
@@ -76,7 +78,8 @@ class Turns:
 
         That is never immediately, because the pool offers a slot just before it reports the end of that slot's last task.
         """
-        self._consumer = consumer
+        if self._consumer is None:
+            self._consumer, self._earlier_jobs = consumer, list(consumer.pool._pool._cache.values())
         self._waiting.append((tag, start))
         self._call_soon(self._start_next)
 
@@ -91,13 +94,14 @@ class Turns:
         self._waiting.clear()
 
     def _start_next(self) -> None:
-        while self._waiting and len(self._started) < self._consumer.pool.num_processes:
+        self._earlier_jobs = [job for job in self._earlier_jobs if not job.ready()]
+        while self._waiting and len(self._started) + len(self._earlier_jobs) < self._consumer.pool.num_processes:
             tag, start = self._waiting.popleft()
             self._started.add(tag)
             start()
         if self._waiting and not self._has_timer:
             self._has_timer = True
-            self._consumer.hub.call_later(_GROWTH_SECONDS, self._look_again)
+            self._consumer.hub.call_later(_LOOK_SECONDS, self._look_again)
 
     def _look_again(self) -> None:
         self._has_timer = False
