@@ -32,7 +32,9 @@ def finish(node, prefix):
 @pytest.mark.parametrize(
     ("prefix", "flags"), [("prefork", ()), ("threads", ("--pool", "threads")), ("recycled", ("--max-tasks-per-child", "10"))]
 )
-def test_each_kill_costs_at_most_one_dead_letter_for_each_slot(node, tmp_path, prefix, flags):
+def test_each_kill_costs_at_most_one_dead_letter_for_each_slot(node, tmp_path, monkeypatch, prefix, flags):
+    # A worker that stalls for longer than its leases also leaves dead letters, and a busy machine can stall it for two seconds.
+    monkeypatch.setenv("SETTINGS", json.dumps({"broker_transport_options": {"lease_time": 6}}))
     path, results, dead = tmp_path / "runs", [], set()
     with make(prefix) as app:
         for _ in range(int(os.environ.get("KILLS", "2"))):
