@@ -83,6 +83,15 @@ def test_restart_keeps_the_unset_fields_of_its_new_payload(fastqueue_client):
     assert testing.run(update, Patch(name="Ada")).result == {"email": "a@example.org"}
 
 
+def test_restart_drops_the_notes_of_its_old_payload():
+    cleared = Patch(id=uuid4(), name=None, email=None)
+
+    def update(job: Job[Patch]):
+        return job.restart(cleared) if job.data.name else [sorted(job.data.model_fields_set), job.attributes]
+
+    assert testing.run(App("a").job(update), Patch(name="Ada"), attributes={"a": "b"}).result == [["email", "id", "name"], {"a": "b"}]
+
+
 @dataclass
 class Box(Generic[Content]):
     content: Content

@@ -35,7 +35,7 @@ from ._test_rollback import as_delivered, saved_values
 from ._test_steps import Rehearsal, Signals
 from ._threads import to_thread
 from ._values._codec import Codec
-from ._values._notes import with_notes
+from ._values._notes import META_ATTRIBUTE, with_notes
 from ._work_options import count
 
 
@@ -316,7 +316,8 @@ def _restart(restart: Mapping[str, Any], job: _TestJob, host: Rehearsal, limit: 
     body = with_notes(restart["MessageBody"], restart.get("Meta"))
     job.run.restarts.append(job._payloads.decode(body))
     job.run.follow_ups += job.follow_ups[: len(restart.get("Send", ()))]
-    return {"Body": body, "Failures": [], "Uncounted": False, "Restarts": len(job.run.restarts)}
+    attributes = (job._message["Attributes"] or {}) | {META_ATTRIBUTE: restart.get("Meta", "")}
+    return {"Body": body, "Attributes": attributes, "Failures": [], "Uncounted": False, "Restarts": len(job.run.restarts)}
 
 
 def _end_wait(fields: Mapping[str, Any], codecs: tuple[Codec, Codec], run: Run, host: Rehearsal) -> None:

@@ -52,7 +52,8 @@ def _zoned(value: Any, zone: list[Any]) -> Any:
         zoned = value.replace(tzinfo=ZoneInfo(zone[0]), fold=int(zone[1:] == [1]))
     except LookupError, TypeError, OSError:
         raise ValueError("This machine does not know a time zone of the value. Install or update tzdata.") from None
-    return zoned if zoned.utcoffset() == value.utcoffset() else value  # A serializer or validator can have converted it.
+    # A serializer, a validator or an operator can have changed the time, also into the hour that comes twice.
+    return next((one for one in (zoned, zoned.replace(fold=1 - zoned.fold)) if one.utcoffset() == value.utcoffset()), value)
 
 
 def with_leaves(value: Any, tree: Any, restore: Callable[[Any, list[Any]], Any]) -> Any:
