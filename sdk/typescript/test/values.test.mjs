@@ -40,7 +40,7 @@ test("other readers see plain JSON", async ({ expect }) => {
   expect(JSON.parse((await deliver((job) => job.step("s", () => typed))).writes[0].Step.Value)).toEqual(plain);
 });
 
-test("a record without its types, and an edited payload, are read as JSON", async ({ expect }) => {
+test("a value without types that fit is read as JSON", async ({ expect }) => {
   const read = vi.fn();
   for (const Meta of [undefined, '{"python":1}', "superjson:["]) {
     await deliver(async (job) => read(await job.step("s", nothing)), { Steps: [{ Kind: "step", Name: "s", Value: `"${iso}"`, Meta }] });
@@ -51,6 +51,46 @@ test("a record without its types, and an edited payload, are read as JSON", asyn
   expect(read).toHaveBeenLastCalledWith({ at: null });
   await deliver((job) => read(job.data), { Body: `{ "at": "${iso}", "note": "a b" }`, Attributes });
   expect(read).toHaveBeenLastCalledWith({ at, note: "a b" });
+});
+
+/** Returns what a handler gets after an operator has edited the JSON of a payload. */
+async function edited(data, edit) {
+  const { MessageBody, MessageAttributes: Attributes } = (await deliver((job) => job.send("q", data))).Send[0];
+  const read = vi.fn();
+  await deliver((job) => void read(job.data), { Body: edit(MessageBody), Attributes });
+  return read.mock.lastCall[0];
+}
+
+test.for([
+  { at: null },
+  { at: "tomorrow" },
+  { at: "2027-02-30T00:00:00.000Z" },
+  { id: 5 },
+  { id: "none" },
+  { tags: "ab" },
+  { tags: null },
+  { sums: {} },
+  { bytes: "?" },
+  { list: [3] },
+  { list: [] },
+  { note: "Müller", price: 1.5 },
+])("an edit arrives as typed, and the other fields keep their types: %j", async (changes, { expect }) => {
+  const data = { ...typed, "a.b\\": { "": at }, url: new URL("file:///a") };
+  const edit = (body) => JSON.stringify({ ...JSON.parse(body), ...changes }, null, 2).replace("ü", "\\u00fc");
+  expect(await edited(data, edit)).toStrictEqual({ ...data, ...changes });
+});
+
+test("an edit can remove a typed field, or change a part of a Map", async ({ expect }) => {
+  const days = new Map(Object.entries({ a: at, b: at }));
+  const body = JSON.stringify({ days: Object.entries({ a: "never", b: iso }), at: new Date(9) });
+  const expected = { days: new Map(Object.entries({ a: "never", b: at })), at: new Date(9) };
+  expect(await edited({ gone: { at }, days, at }, () => body)).toStrictEqual(expected);
+});
+
+test("an edit with a number that JavaScript would change fails only the read of that number", async ({ expect }) => {
+  const data = await edited({ at, n: 1 }, (body) => body.replace('"n":1', '"n":9007199254740993'));
+  expect(data.at).toEqual(at);
+  expect(() => data.n).toThrow("9007199254740993");
 });
 
 test("the items of a call have the hashes of JSON.stringify", async ({ expect }) => {

@@ -79,7 +79,7 @@ export class Codec {
 
   decode(text: string, types?: string): unknown {
     const stored = { text, types };
-    const input = this.isText ? text : (restore(stored) ?? this.#parse(text));
+    const input = this.isText ? text : (restore(stored, (edited) => this.#parse(edited)) ?? this.#parse(text));
     if (!this.#schema) return input;
     return after(this.#check(input, stored), (output) => {
       if (typeof output === "object" && output !== null && !this.isText) sources.set(output, stored);

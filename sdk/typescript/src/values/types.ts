@@ -1,9 +1,11 @@
 // Writes a value as plain JSON, and its types as a text beside it.
 
-import { inspect, types as kinds } from "node:util";
+import { inspect, isDeepStrictEqual, types as kinds } from "node:util";
 import { deflateRawSync, inflateRawSync } from "node:zlib";
+import { changedNumbers } from "./json.js";
 import { gettersField, gettersOf, withLostGetters } from "./lost-getters.js";
 import { SuperJSON } from "./superjson.js";
+import { convertParts, type TypeTree } from "./type-paths.js";
 
 /** A value as the cluster stores it. */
 export interface Stored {
@@ -71,19 +73,45 @@ export function write(value: unknown, notesGetters = false, parsed?: Parsed): St
   return { text, types, beyondJson: copier.beyondJson };
 }
 
-/** Returns undefined if the types are those of another library or another text, as after an operator has edited a payload. */
-export function restore({ text, types = "" }: Stored): unknown {
+/**
+ * Returns undefined if the types are those of another library. After an operator has edited a payload, each type applies where
+ * it still fits. `parse` reads such a text, which can have numbers that JavaScript would change.
+ */
+export function restore({ text, types = "" }: Stored, parse: (text: string) => unknown = parseExactly): unknown {
   if (!types.startsWith("superjson")) return undefined;
   try {
     const tree = types.slice(types.indexOf(":") + 1);
     const isPacked = types.startsWith(packedPrefix);
     const values = JSON.parse(isPacked ? String(inflateRawSync(Buffer.from(tree, "base64"), { maxOutputLength: maxUnpackedBytes })) : tree);
-    const value = superjson.deserialize({ json: JSON.parse(text), meta: { values, v: 1 } }, { inPlace: true });
-    const again = write(value, true).text;
-    return again === text || again === text.replace(/("(?:[^"\\]|\\.)*")|\s+/g, "$1") ? value : undefined;
+    return restoreWhole(text, values) ?? convertParts(parse(text), values, restorePart);
   } catch {
     return undefined;
   }
+}
+
+function parseExactly(text: string): unknown {
+  return changedNumbers(text) ? undefined : JSON.parse(text);
+}
+
+function withTypes(json: unknown, values: TypeTree): unknown {
+  return superjson.deserialize({ json, meta: { values, v: 1 } } as never, { inPlace: true });
+}
+
+/** This is the quick way for a text that nobody has edited. */
+function restoreWhole(text: string, values: TypeTree): unknown {
+  try {
+    const value = withTypes(JSON.parse(text), values);
+    return write(value, true).text === text ? value : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** A type fits if the part has the same JSON with it as without it. */
+function restorePart(part: unknown, type: unknown): unknown {
+  const value = withTypes(part, [type]);
+  const [before, after] = [part, value].map((one) => JSON.parse(write([one], true).text));
+  return isDeepStrictEqual(before, after) ? value : part;
 }
 
 /** Finds out whether JSON.stringify loses nothing. It copies what it reads, which is faster than a search for getters. */
