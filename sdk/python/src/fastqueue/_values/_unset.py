@@ -15,6 +15,7 @@ from ._notes import Skipped, parts_of
 from ._plain import SCALARS, plain
 
 _LEAVES = SCALARS | {Decimal, UUID, datetime, date}  # The most frequent values that need no look inside.
+_SEQUENCES = (list, tuple, deque)
 _ADDRESS = re.compile(r" at 0x\w+")
 
 
@@ -50,14 +51,16 @@ def _content(value: Any) -> str:
     """Describes a value that was just read, in the same way in each process. The set fields of a model are those that its JSON had."""
     if type(value) in SCALARS:
         return ascii(int(value) if isinstance(value, float) and value.is_integer() else value)
+    if isinstance(value, _SEQUENCES):
+        return "[" + ",".join(map(_content, value)) + "]"
+    if type(value) is UUID:  # It is the most frequent generated default.
+        return f"'{value}'"
     if _is_model(value):
         return _content({name: getattr(value, name, None) for name in value.__pydantic_fields_set__})
     if isinstance(value, dict | frozendict):
         return _content({f"{_content(key)}:{_content(part)}" for key, part in value.items()})
     if isinstance(value, set | frozenset):
         return "{" + ",".join(sorted(map(_content, value))) + "}"
-    if isinstance(value, list | tuple | deque):
-        return "[" + ",".join(map(_content, value)) + "]"
     try:
         return _content(plain(value))
     except TypeError:
