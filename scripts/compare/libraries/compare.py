@@ -34,10 +34,10 @@ def on_fastqueue(title: str, jobs: int, *program: str) -> list[Row]:
     return [Row(f"{title}, {name}", partial(fastqueue_server, nodes), program, jobs) for nodes, name in ((1, "1 node"), (3, "3 nodes"))]
 
 
-def celery_on_both(jobs: int, *, measures_producer: bool) -> list[Row]:
+def celery_producers(jobs: int) -> list[Row]:
     program = "python", f"{HERE}/with_celery_defaults.py"
     rows = [*on_redis("Celery", jobs, *program), *on_fastqueue("Celery on FastQueue", jobs, *program)]
-    return [replace(row, measures_producer=measures_producer) for row in rows]
+    return [replace(row, measures_producer=True) for row in rows]
 
 
 def workflows() -> list[Row]:
@@ -71,8 +71,7 @@ TABLES = {
         for kind in ("threads", "processes")
     ],
     "Python, workflows of three steps, 32 at a time": workflows(),
-    "Celery with its defaults, one producer": celery_on_both(1_200, measures_producer=True),
-    "Celery with its defaults, one worker that stores results": celery_on_both(800, measures_producer=False),
+    "Celery with its defaults, one producer": celery_producers(1_200),
 }
 
 
