@@ -14,6 +14,9 @@ func (m *model) cannotNotify(by *modelCaller, name, target string, fifo uint32) 
 	if target == "" {
 		return nil
 	}
+	if to := m.queues[target]; to != nil && m.level >= noticesLevel {
+		fifo = min(fifo, to.settings.Fifo)
+	}
 	err := by.lacks(fsmpb.Verb_SEND, target)
 	if err == nil && m.cannotDieIn(name, target, fifo) {
 		return coded(CodeInvalid)
@@ -62,7 +65,8 @@ func (m *model) canNotify(q *modelQueue) bool {
 		m.note("a notice waits for a quota", true)
 		return false
 	}
-	return q.canPassTo(to) && !to.isTemporary() && uint64(len(to.messages)) < to.settings.MaxLength
+	takesAny := m.level >= noticesLevel && to != nil && to.settings.Fifo == 0 && !to.storesNothing() && to.selfRegistered == q.selfRegistered
+	return (takesAny || q.canPassTo(to)) && !to.isTemporary() && uint64(len(to.messages)) < to.settings.MaxLength
 }
 
 func (m *model) sendNotice(q *modelQueue) {

@@ -227,7 +227,7 @@ var Explanations = map[string]explanation{
 		"Store it elsewhere, and send its address."},
 	fsm.CodeOnDeadConflict: {http.StatusBadRequest, "A queue cannot have both on_dead and dead_letter_queue. Set one of them to an empty name."},
 	fsm.CodeOnDeadTarget: {http.StatusBadRequest, "on_dead cannot be {name}. It must not lead back to this queue in a cycle, and must be neither " +
-		"a topic nor temporary. Both queues must be FIFO queues, or neither."},
+		"a topic nor temporary. It can be a FIFO queue only if this queue is one, too. During an upgrade, both must be FIFO queues, or neither."},
 	fsm.CodeParentFinished: {http.StatusConflict, "The job is a child whose parent has finished, and may have compensated for its failure. " +
 		`To run it anyway, retry it with --redo "{name}", or with the name of one of its steps.`},
 	fsm.CodeChildLost: {http.StatusBadRequest, "The child for item {count} would repeat its saved steps, because it is gone or a dead-letter " +
