@@ -8,7 +8,8 @@ import (
 
 // With IGNORE, REPLACE and UPDATE, all sends with one key ask for the same work. A job that dies
 // frees its key, so a customer can send the order again. A retry of the dead job would then ship
-// twice, or let the old payload win. It needs force if a rival is open or done.
+// twice, or let the old payload win. It needs force if a rival is open or done. With REPLACE and UPDATE,
+// it also needs force if a newer job is dead, so that a bulk retry runs only the newest payload.
 //
 // A dead job outlasts the record of a finished one, so a rival that is done notes that in the dead job.
 
@@ -20,10 +21,15 @@ func (s *state) rivalry(sender uint64, n *fsmpb.NewMessage) fsmpb.IfExists {
 	return byWindow
 }
 
-// isRival reports whether a job that was sent in some way does the work of a dead one with its key.
-// With IGNORE, that includes an older job, because a bulk retry would otherwise revive both.
+// isRival reports whether a job that is done has done the work of a dead one with its key.
+// With IGNORE, that includes an older job, because both have the same work.
 func isRival(how fsmpb.IfExists, job, deadJob uint64) bool {
 	return how == fsmpb.IfExists_IGNORE || how != byWindow && job > deadJob
+}
+
+// diedIn reports whether a job that is now in the queue in has died in the queue home.
+func (m *message) diedIn(home, in *queue) bool {
+	return in == home && m.state == dead || m.source == home.rec.Name
 }
 
 // supersede runs when a job is done, before its key is freed. Its search stops at a job that is done
@@ -40,7 +46,7 @@ func (s *state) supersede(q *queue, m *message) {
 		for _, ended := range [...]bool{false, true} {
 			for number := range s.jobsWithKey(in, indexEntry{keyText(in.rec.Settings, m.group, job.Key), ended}) {
 				other, ok := s.stored(in, number)
-				diedHere := ok && number != m.number && (in == q && other.state == dead || other.source == q.rec.Name)
+				diedHere := ok && number != m.number && other.diedIn(q, in)
 				if in == q && other.state == done || diedHere && other.rerunAs != 0 {
 					break
 				}
@@ -67,8 +73,37 @@ func (s *state) rejectsRetry(q, to *queue, m *message, r *fsmpb.MessageReturn) *
 		return nil
 	}
 	other := s.openJob(to, keyText(to.rec.Settings, m.group, key), m.number)
-	if other != nil && isRival(s.content(to, other.number).IfExists, other.number, m.number) {
+	if other != nil && s.content(to, other.number).IfExists != byWindow { // the retry would not wait for an older job either
 		return &fsmpb.Error{Code: CodeKeyHasRival, Holder: other.number}
 	}
+	if newer := s.deadReplacement(to, m, key); newer != 0 {
+		return &fsmpb.Error{Code: CodeKeyHasRival, Holder: newer}
+	}
 	return nil
+}
+
+// deadReplacement returns a job that is newer than m, was sent to q with REPLACE or UPDATE, and has died there, or 0.
+// Each search stops at the first job that is done or has died, because a schedule can have many runs with one key.
+func (s *state) deadReplacement(q *queue, m *message, key string) uint64 {
+	for _, in := range s.placesOf(q) {
+		for _, ended := range [...]bool{false, true} {
+			if in == q && !ended {
+				continue
+			}
+			for number := range s.jobsWithKey(in, indexEntry{keyText(in.rec.Settings, m.group, key), ended}) {
+				other, ok := s.stored(in, number)
+				if number <= m.number || in == q && other.state == done {
+					break
+				}
+				if !ok || !other.diedIn(q, in) {
+					continue
+				}
+				if how := s.content(in, number).IfExists; how == fsmpb.IfExists_REPLACE || how == fsmpb.IfExists_UPDATE {
+					return number
+				}
+				break
+			}
+		}
+	}
+	return 0
 }

@@ -47,7 +47,25 @@ func (m *model) hasRival(q, to *modelQueue, x *modelMessage) bool {
 		return x.rival != 0
 	}
 	other := m.openWith(to, to.inGroup(x.group, x.key), x)
-	return other != nil && other.isRivalOf(x)
+	return other != nil && other.ifExists != byWindow || m.hasDeadReplacement(to, x)
+}
+
+// hasDeadReplacement reports whether a newer payload for the key of x has died in q.
+func (m *model) hasDeadReplacement(q *modelQueue, x *modelMessage) bool {
+	last := func(in *modelQueue, open bool) *modelMessage {
+		return in.job(in.newest(true, func(o *modelMessage) bool {
+			diedHere := in.find(o.number) != nil && (in == q && o.place == "dead" || o.source == m.nameOf(q))
+			return o.name == in.inGroup(x.group, x.key) && o.countsAsOpen() == open && (diedHere || in == q && o.place == "done")
+		}))
+	}
+	candidates := []*modelMessage{last(q, false)}
+	if letters := m.queues[q.settings.DeadLetterQueue]; letters != nil {
+		candidates = append(candidates, last(letters, true), last(letters, false))
+	}
+	return slices.ContainsFunc(candidates, func(o *modelMessage) bool {
+		return o != nil && o.number > x.number && o.place != "done" &&
+			(o.ifExists == fsmpb.IfExists_REPLACE || o.ifExists == fsmpb.IfExists_UPDATE)
+	})
 }
 
 // cancelByKey cancels all open jobs with a key, except one for which x waits.

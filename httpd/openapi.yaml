@@ -4203,8 +4203,9 @@ components:
     ForcedRetry:
       type: boolean
       description: |
-        Retries a dead job although that may repeat or undo work. Without it, the retry fails with `key_taken` if a newer job with the
-        same `MessageDeduplicationId` and an `IfExists` is open or done, and a `Filter` skips the job. Not with `ReceiptHandle` or `Dead`.
+        Retries a dead job although that may repeat or undo work. Without it, the retry fails with `key_taken` if another job with the
+        same `MessageDeduplicationId` and an `IfExists` is open, if a newer one is done, or if a newer one with `replace` or `update` is dead.
+        A `Filter` then skips the job. Not with `ReceiptHandle` or `Dead`.
     GroupOfKey:
       type: string
       pattern: '^[^\x00-\x1f\x7f]{0,128}$'
@@ -5041,7 +5042,7 @@ components:
             - `stop_ignored`: The job is done although a stop was pending. Not in an `interruptible` queue.
             - `key_has_two_jobs`: A signal or stop by key has reached a job for which a replacement waits. `Names` has the replacement's ID.
             - `sends_dropped`: A cancel, or the stop of a job that has not begun, has dropped unread sends as signals. `Names` has their number.
-            - `key_taken`: A bulk retry has skipped a job, because another job with its key is open or done. `Force` retries it.
+            - `key_taken`: A bulk retry has skipped a job, because another job with its key is open, done, or dead with a newer payload. `Force` retries it.
             - `newer_job_has_key`: A retry has revived a job whose deduplication key a newer job has used. `Names` has the newer job's ID.
             - `steps_hidden`: The job's steps are void in its dead-letter queue. `Names` has that queue.
             - `limiter_needs_group`: A job without a group is done, and the limiter of its queue has only limits for groups. `Names` has the limiter.

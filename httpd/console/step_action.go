@@ -195,7 +195,7 @@ func (c *change) adaptRetry(a *action, q *queue) {
 	if mayHaveSignals || a.in.Has("signals") {
 		c.askToKeepSignals(a, "If a job has died of a signal, let a newer one with that name correct it", "Keep it in any case")
 	}
-	choices := []pair{{"skip", "If another job with the same key is open or done, leave the job dead"}, {"force", "Run it anyway, although that may repeat work"}}
+	choices := []pair{{"skip", "If another job with the same key is open, done, or dead with a newer payload, leave the job dead"}, {"force", "Run it anyway, although that may repeat work"}}
 	if mayHaveKey && a.page.Cluster.Level >= versionLevel && a.ask(field{Name: "rival", Label: "Keys", Value: "skip", Choices: choices}) == "force" {
 		c.fields["Force"], c.command = true, append(c.command, "--force")
 	}

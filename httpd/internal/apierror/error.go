@@ -283,7 +283,7 @@ var Explanations = map[string]explanation{
 	fsm.CodeInputLost: {http.StatusConflict, "The job was not rerun, because its body is only a part of its input: it has restarted " +
 		"with another body, or has collected other sends as signals. Send a new job with the whole input."},
 	fsm.CodeKeyHasRival: {http.StatusConflict, "The job was not retried, because the job {name} has the same MessageDeduplicationId, " +
-		"and is open or done. Delete the dead job, or retry it with force if its work must run, too."},
+		"and is open, done, or dead with a newer payload. Delete the job that you tried to retry, or use force if its work must run, too."},
 	fsm.CodeKeyHasTwoJobs: {http.StatusConflict, "The signal was not sent, because its key names the running job {others} and its " +
 		"replacement {name}, and either could get it. Signal one of them by its ID, or try again when the running job waits or has ended."},
 	fsm.CodeKeyIsReserved: {http.StatusConflict, "The job was not rerun, because its compensations have not finished. Try again after them."},

@@ -49,7 +49,7 @@ var WarningTexts = map[string]string{
 	fsm.WarnSendsDropped: "The cancel or stop has dropped confirmed sends that the job had got as signals and left unread: {count}. " +
 		"After a cancel with --keep-signals, such sends start a new job.",
 	fsm.WarnOwnKeyDropped: "The job that was sent to {names} is dropped as a duplicate of its sender.",
-	fsm.WarnKeyTaken: "The job was not retried, because another job with its deduplication key is open or done. " +
+	fsm.WarnKeyTaken: "The job was not retried, because another job with its deduplication key is open, done, or dead with a newer payload. " +
 		"Delete it, or retry it with force if its work must run, too.",
 	fsm.WarnNewerJobHasKey: "The job runs again, although the newer job {names} has the same deduplication key. " +
 		"If the old payload must not run last, cancel the retried job or send the newest payload again.",
