@@ -27,7 +27,7 @@ func TestRetryBesideARivalNeedsForce(t *testing.T) {
 	retry := `{"Action":"ReturnMessage","MessageId":"` + a.must("POST", "/v1/queue/q", send).text("MessageId") + `"`
 	a.must("POST", "/v1/queue/q", retry+`,"Dead":true}`)
 	rival := a.must("POST", "/v1/queue/q", send).text("MessageId")
-	a.wantIn("POST", "/v1/queue/q", retry+`}`, 409, `"code":"key_taken"`, rival, "with force")
+	a.wantIn("POST", "/v1/queue/q", retry+`}`, 409, `"code":"key_taken"`, rival, "use force")
 	a.wantIn("POST", "/v1/queue/q", retry+`,"Force":true,"Dead":true}`, 400, "Force must")
 	a.wantIn("POST", "/v1/queue/q", retry+`,"Force":true}`, 200, `"State":"ready"`)
 }
