@@ -14,7 +14,8 @@ def test_a_long_host_leaves_room_for_the_release(queue, as_admin, monkeypatch, h
     monkeypatch.setenv("FASTQUEUE_RELEASE", "é" + "r" * 39 + "2")
 
     def names():
-        return [worker["name"] for worker in as_admin("GET", "/v1/queues/jobs/workers", None)["workers"]]
+        """The node can still list a worker of an earlier test, which has no release."""
+        return [worker["name"] for worker in as_admin("GET", "/v1/queues/jobs/workers", None)["workers"] if "@" in worker["name"]]
 
     with working(queue, print):
         eventually(names)
