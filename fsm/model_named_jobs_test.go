@@ -46,7 +46,7 @@ func (m *model) nameIn(q *modelQueue, x *modelMessage) string {
 
 // keptJob returns the finished job that a delete by key removes, or nil.
 func (m *model) keptJob(q *modelQueue, r *fsmpb.Receipt) *modelMessage {
-	if !r.Ended {
+	if !r.Ended || r.Key == "" {
 		return nil
 	}
 	id, _ := m.withoutKey(q, r)

@@ -75,7 +75,7 @@ func (m *model) unsendable(q *modelQueue, n *fsmpb.NewMessage) string {
 
 // room returns how many messages the next receive can get if they are ready and the rates allow it.
 func (m *model) room(q *modelQueue) int {
-	if q.settings.Paused != 0 || q.pause != nil || q.waitsForTargets() || m.paused {
+	if q.settings.Paused != 0 || q.pause != nil || q.waitsForTargets() || m.paused || q.draining != nil && q.next(nil) == nil {
 		return 0
 	}
 	room := MaxLeasesPerQueue
