@@ -84,6 +84,10 @@ def test_send_many_says_what_is_stored(connect):
         small.send_many(range(1001))
     jobs = error.value.jobs
     assert (len(jobs), bool(jobs[1].id), type(jobs[2]), jobs[1000].code) == (1001, True, QueueFullError, "not_sent")
+    assert (error.value.outcome, jobs[2].outcome) == ("unknown", "not_applied")
+    with pytest.raises(BatchError, match="0 of 2") as error:
+        small.send_many(range(2))
+    assert error.value.outcome == "not_applied"
     with pytest.raises(QueueFullError) as full:
         small.send(1)
     copy = pickle.loads(pickle.dumps(full.value))

@@ -12,10 +12,11 @@ export class BatchError<Out = unknown> extends FastQueueError {
     readonly jobs: (JobHandle<Out> | FastQueueError)[],
   ) {
     const errors = jobs.filter((job) => job instanceof FastQueueError);
+    const hadNoEffect = errors.length === jobs.length && errors.every((error) => error.outcome === "not_applied");
     super({
       code: "batch_failed",
       detail: `${errors.length} of ${jobs.length} messages have failed, and the field jobs says which. The first: ${errors[0]?.message}`,
-      outcome: errors.some((error) => error.outcome === "unknown") ? "unknown" : "not_applied",
+      outcome: hadNoEffect ? "not_applied" : "unknown",
     });
   }
 }

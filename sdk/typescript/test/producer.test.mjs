@@ -61,6 +61,8 @@ test("a full queue fails only the messages that do not fit", async ({ expect }) 
   const error = await failure(queue.sendMany([{ data: 1 }, { data: 2 }, { data: 3 }]));
   expect(error).toBeInstanceOf(BatchError);
   expect(error.jobs.map((job) => job.constructor)).toEqual([JobHandle, JobHandle, QueueFullError]);
+  expect([error.outcome, error.jobs[2].outcome]).toEqual(["unknown", "not_applied"]);
+  expect((await failure(queue.sendMany([{ data: 4 }, { data: 5 }]))).outcome).toBe("not_applied");
   expect(await failure(queue.send(4))).toBeInstanceOf(QueueFullError);
 });
 

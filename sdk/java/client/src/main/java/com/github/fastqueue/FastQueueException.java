@@ -137,7 +137,10 @@ public class FastQueueException extends RuntimeException {
     }
   }
 
-  /** Only some messages are stored. The code and the outcome are those of the first error. */
+  /**
+   * Only some messages are stored. The code is that of the first error. The outcome is unknown if
+   * any message is stored, so that nobody sends them all again.
+   */
   public static final class Batch extends FastQueueException {
     private final transient Map<Integer, JobHandle<?>> stored;
     private final transient Map<Integer, FastQueueException> failed;
@@ -154,7 +157,7 @@ public class FastQueueException extends RuntimeException {
               + " messages are stored. The first error: "
               + first.detail);
       this.status = first.status;
-      this.outcome = first.outcome;
+      this.outcome = stored.isEmpty() ? first.outcome : Outcome.UNKNOWN;
       this.requestId = first.requestId;
       this.stored = Collections.unmodifiableMap(stored);
       this.failed = Collections.unmodifiableMap(failed);

@@ -86,6 +86,10 @@ class ProducerTest {
     var error = assertFails(Batch.class, () -> jobs.sendMany(List.of("a", "b", "c")), "2 of 3");
     assertEquals(Set.of(0, 1), error.stored().keySet());
     assertInstanceOf(QueueFull.class, error.failed().get(2));
+    assertEquals(FastQueueException.Outcome.UNKNOWN, error.outcome());
+    assertEquals(FastQueueException.Outcome.NOT_APPLIED, error.failed().get(2).outcome());
+    error = assertFails(Batch.class, () -> jobs.sendMany(List.of("d", "e")), "0 of 2");
+    assertEquals(FastQueueException.Outcome.NOT_APPLIED, error.outcome());
   }
 
   @Test
