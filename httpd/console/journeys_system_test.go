@@ -360,6 +360,7 @@ var journeys = []struct {
 	{"follow a job with steps, and end its waits", runWithSteps},
 	{"redo steps after a retry with a warning", redoSteps},
 	{"redo a call and a child", redoChildren},
+	{"a retry says why it skips a replaced job", retryOfReplacedJobs},
 	{"stop a job, and redo a timeout", stopAndRedo},
 	{"rollbacks: held, blocked, forced and dropped", rollbacks},
 	{"a technical failure holds jobs, and a bulk stop rolls them back", bulkStop},

@@ -21,6 +21,18 @@ func (b *browser) dieAfterSteps(queue, cause string, steps ...client.StepOutcome
 	return job.MessageID
 }
 
+func retryOfReplacedJobs(b *browser) {
+	b.queue("builds", 0)
+	for range 2 {
+		b.send("builds", 1, client.Message{Body: "main", Key: "main", IfExists: client.IfExistsReplace})
+		b.dieAfterSteps("builds", "compile")
+	}
+	b.open("/dead-letters?q=queue:builds")
+	b.click("Retry 2 messages", "Retry 2 messages")
+	b.sees("1 was skipped.", "A retry skips")
+	b.has("builds", 1, 1)
+}
+
 func redoSteps(b *browser) {
 	steps := []client.StepOutcome{{Name: "upload", Error: "disk_full"}, {Name: "notify", Value: "true"}}
 	b.queue("albums", 1)
