@@ -35,7 +35,7 @@ test("the examples have correct types and print what the guide shows", async (t)
   const compilerOptions = {
     strict: true,
     module: "nodenext",
-    lib: ["es2023"],
+    lib: ["es2023", "esnext.temporal"],
     types: ["node"],
     skipLibCheck: true,
     noEmit: true,

@@ -13,6 +13,11 @@ const cents = z.number().transform((dollars) => 100 * dollars);
 const User = z.object({ email: z.string() });
 const account = { email: "a", passwordHash: "secret" };
 
+function dropHashInPlace(user) {
+  delete user.passwordHash;
+  return user;
+}
+
 async function storedBody(target, data) {
   const { Send, Error: error } = await deliver((job) => job.send(target, data));
   if (error) throw new Error(error);
@@ -27,6 +32,8 @@ test.for([
   [z.map(z.number(), User), new Map([[1, account]]), [[1, { email: "a" }]]],
   [User.refine(async () => true), account, { email: "a" }],
   [User.extend({ language: z.string().default("en") }), account, { email: "a" }],
+  [z.preprocess(dropHashInPlace, User.loose()), account, { email: "a" }],
+  [z.preprocess(dropHashInPlace, User.loose()), { ...account, id: 1n }, { email: "a", id: "1" }],
   [User.loose(), account, account],
   [z.object({ a: z.number(), b: z.number().optional() }).transform(({ a, b = 0 }) => ({ a: a - b })), { a: 3, b: 1 }, { a: 3, b: 1 }],
   [User.transform(({ email }) => ({ to: email })), { email: "a" }, { email: "a" }],

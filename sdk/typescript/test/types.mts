@@ -50,6 +50,7 @@ export async function steps(job: Job, tree: Tree, anything: ReturnType<typeof JS
   saved.at.getTime();
   const kept = await job.step("kept", () => ({ ids: new Set([1n]), sums: new Map([["a", { toJSON: () => "9.50" }]]) }));
   kept satisfies { ids: Set<bigint>; sums: Map<string, string> };
+  (await job.step("now", () => Temporal.Now.instant())) satisfies Temporal.Instant;
   (await job.waitFor<{ at: Date }>("json", 1)).at satisfies string;
   (await job.waitFor("schema", 1, { result: z.date() })) satisfies Date;
   (await job.step("any", () => anything)).field;

@@ -40,6 +40,27 @@ test("other readers see plain JSON", async ({ expect }) => {
   expect(JSON.parse((await deliver((job) => job.step("s", () => typed))).writes[0].Step.Value)).toEqual(plain);
 });
 
+test.for([
+  Temporal.Duration.from("PT36H"),
+  Temporal.Instant.from("2030-03-30T12:00:00.000000001Z"),
+  Temporal.PlainDate.from("2030-03-30"),
+  Temporal.PlainDateTime.from("2030-03-30T12:00"),
+  Temporal.PlainMonthDay.from("02-29"),
+  Temporal.PlainTime.from("09:00"),
+  Temporal.PlainYearMonth.from("2030-03"),
+  Temporal.ZonedDateTime.from("2030-03-30T12:00[Europe/Berlin]"),
+])("a value of Temporal keeps its type in a step and a payload: %#", async (value, { expect }) => {
+  const step = await run(async (job) => {
+    const saved = await job.step("s", () => value);
+    await job.wait("replay", 1);
+    return [saved instanceof value.constructor, saved];
+  }, 1);
+  expect(step.result).toEqual([true, value.toJSON()]);
+  const [read] = await edited([value], (body) => body);
+  expect([read.constructor, read.toJSON()]).toEqual([value.constructor, value.toJSON()]);
+  expect(await edited([value], () => '["soon"]')).toEqual(["soon"]);
+});
+
 test("a value without types that fit is read as JSON", async ({ expect }) => {
   const read = vi.fn();
   for (const Meta of [undefined, '{"python":1}', "superjson:["]) {

@@ -4,6 +4,7 @@ import type { Schema } from "../values/schema.js";
 import type { ChildFailedError } from "./step-errors.js";
 
 type Json = string | number | boolean | null | undefined | readonly Json[] | { readonly [name: string]: Json };
+type TemporalValue = { readonly [Symbol.toStringTag]: `Temporal.${string}` };
 
 /** The type of a result or a signal without a schema. It is JSON, in which a Date is a string. */
 export type Saved<T> = 0 extends 1 & T
@@ -21,7 +22,7 @@ export type Saved<T> = 0 extends 1 & T
 /** The type of a payload or of a step's value when it comes back. An instance of another class is its fields, or its toJSON value. */
 export type Kept<T> = 0 extends 1 & T
   ? T
-  : T extends Json | Date | Error | ArrayBufferView | { searchParams: unknown; toJSON(): string }
+  : T extends Json | Date | Error | ArrayBufferView | TemporalValue | { searchParams: unknown; toJSON(): string }
     ? T
     : T extends { toJSON(): infer Plain }
       ? Kept<Plain>

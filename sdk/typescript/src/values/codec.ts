@@ -6,7 +6,7 @@ import { choicesFor } from "./declared-fields.js";
 import { changedNumbers, guardNumbers } from "./json.js";
 import { Revival } from "./revival.js";
 import { type Issue, namesOf, type Schema, type Validated } from "./schema.js";
-import { LossError, type Parsed, restore, type Stored, write } from "./types.js";
+import { copyOfPlain, LossError, type Parsed, restore, type Stored, write } from "./types.js";
 
 type What = "payload" | "result" | "value";
 type Maybe<T> = T | Promise<T>;
@@ -61,7 +61,9 @@ export class Codec {
       const parsed: Parsed = {};
       const stored = this.#write(given, parsed);
       const input = parsed.value ?? this.#inputIn(stored);
-      return after(this.#check(input, stored), (output) => {
+      // The schema gets its own copy, because a field that it deletes in place must still count as dropped.
+      const copy = parsed.value ? copyOfPlain(input) : this.#inputIn(stored);
+      return after(this.#check(copy, stored), (output) => {
         const choices = choicesFor(input, output, !this.#traits.isPartial);
         return after(this.#checkRepeatable(input, output), () =>
           after(this.#firstWith(output, choices), (better) => this.#checkTypes(better ?? stored, output)),

@@ -25,6 +25,16 @@ const maxUnpackedBytes = 16 << 20;
 /** Deeper values take the slow way, which notices a circle. */
 const maxQuickDepth = 50;
 const errorTypes = [Error, AggregateError, EvalError, RangeError, ReferenceError, SyntaxError, TypeError, URIError];
+const temporalTypes = [
+  "Duration",
+  "Instant",
+  "PlainDate",
+  "PlainDateTime",
+  "PlainMonthDay",
+  "PlainTime",
+  "PlainYearMonth",
+  "ZonedDateTime",
+] as const;
 
 /** superjson refuses these names, so they get one more $ while it runs. */
 const reservedName = /^\$*(__proto__|constructor|prototype)$/;
@@ -38,13 +48,14 @@ register("Map", (pairs: [unknown, unknown][]) => new Map(pairs));
 register("bytes", (text: string) => new Uint8Array(Buffer.from(text, "base64")));
 register("Buffer", (json: Buffer) => Buffer.from(json));
 register("instance", withLostGetters);
+for (const name of temporalTypes) register(`Temporal.${name}`, (text: string) => Temporal[name].from(text));
 register("Error", ({ name, message, ...others }: Error) => {
   const type = errorTypes.find((one) => one.name === name);
   return Object.assign(Reflect.construct(Error, [message], type ?? Error), type ? {} : { name }, others);
 });
 
 function register<Json>(name: string, deserialize: (json: Json) => unknown): void {
-  const serialize = (part: object) => (name === "bytes" ? String(part) : part);
+  const serialize = (part: object) => (kinds.isStringObject(part) ? String(part) : part);
   superjson.registerCustom({ isApplicable: (part: object) => marks.get(part) === name, serialize, deserialize } as never, name);
 }
 
@@ -114,6 +125,11 @@ function restorePart(part: unknown, type: unknown): unknown {
   return isDeepStrictEqual(before, after) ? value : part;
 }
 
+/** Returns a deep copy of a value that is plain JSON. */
+export function copyOfPlain(value: unknown): unknown {
+  return new PlainReader(false).read(value, 0);
+}
+
 /** Finds out whether JSON.stringify loses nothing. It copies what it reads, which is faster than a search for getters. */
 class PlainReader {
   isPlain = true;
@@ -180,6 +196,7 @@ class Copier {
     if (Buffer.isBuffer(part)) return marked("Buffer", part.toJSON());
     const json = toJSON.call(part, name);
     if (part instanceof URL) return new URL(part);
+    if (typeof json === "string" && kindOf(part).startsWith("Temporal.")) return marked(kindOf(part), Object(json));
     if (!kinds.isDate(part)) return this.#copyJson(json);
     const date = new Date(+part);
     if (Number.isNaN(+date)) lose("an invalid Date");
@@ -212,7 +229,7 @@ class Copier {
   #copyObject(part: object): unknown {
     const copyItems = (items: Iterable<unknown>) => Array.from(items, (item, index) => this.copy(item, String(index)));
     if (Array.isArray(part)) return copyItems(part);
-    const kind = kinds.isProxy(part) ? kindOfProxy(part) : Object.prototype.toString.call(part).slice(8, -1);
+    const kind = kindOf(part);
     if (["Number", "Boolean", "String"].includes(kind)) return this.#copyJson(part.valueOf());
     if (kind === "Promise") lose("a Promise", ". Add await, or await Promise.all for a list.");
     if (kind === "Response") lose("a Response", ". Use its status, or await its json() or text().");
@@ -236,7 +253,8 @@ class Copier {
 }
 
 /** A proxy may take only strings as names, so it is not asked for its Symbol.toStringTag. */
-function kindOfProxy(part: object): string {
+function kindOf(part: unknown): string {
+  if (!kinds.isProxy(part)) return Object.prototype.toString.call(part).slice(8, -1);
   if (part instanceof Map) return "Map";
   return part instanceof Set ? "Set" : "Object";
 }
