@@ -49,7 +49,7 @@ type shape struct {
 	// See feature.go.
 	beside  func(connection, context.Context) error // another client repeats this call
 	backlog int                                     // jobs in the queue before the first call
-	calls   int                                     // that are measured; 0 means all within the duration
+	calls   int                                     // This many calls are measured. With 0, all calls within the duration are.
 
 	subscribers int // of a topic that the calls can use
 }

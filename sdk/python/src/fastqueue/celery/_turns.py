@@ -16,17 +16,21 @@ from .._job import Job
 from ._prefetch import PrefetchSlots
 
 _PLAIN_MARK = "task"
-_LOOK_SECONDS = 1  # between two looks at the pool, while tasks wait for it
+_LOOK_SECONDS = 1  # While tasks wait for the pool, Turns looks at it this often.
 _DELETED: Future[Future[None] | None] = Future()
 _DELETED.set_result(None)
 
 
 class Vacancy(NamedTuple):
-    """A slot of the pool in which a marked task has ended."""
+    """A slot of the pool in which a marked task has ended.
 
-    slots: PrefetchSlots  # of that task
-    mark: str = _PLAIN_MARK  # for the next task
-    refusal: Future[Future[None] | None] = _DELETED  # of its delete. That yields the work which stores its result instead
+    `slots` belongs to that task, and `mark` is for the next one. `refusal` completes with the delete of that task.
+    If the cluster has refused the delete, `refusal` yields the work that stores the task's result instead.
+    """
+
+    slots: PrefetchSlots
+    mark: str = _PLAIN_MARK
+    refusal: Future[Future[None] | None] = _DELETED
 
 
 def mark_after(job: Job[Any]) -> str:
@@ -58,10 +62,10 @@ class Turns:
 
     def __init__(self, call_soon: Callable[[Callable[[], None]], None]) -> None:
         self._call_soon = call_soon
-        self._vacancies: list[Vacancy] = []  # any thread can add or take one
-        self._started: set[str] = set()  # by delivery tag, like the next one
+        self._vacancies: list[Vacancy] = []  # Any thread can add or take a vacancy.
+        self._started: set[str] = set()  # This and _waiting hold delivery tags.
         self._waiting: deque[tuple[str, Callable[[], None]]] = deque()
-        self._earlier_jobs: list[Any] = []  # of the pool. They can be marked tasks of an earlier channel
+        self._earlier_jobs: list[Any] = []  # These jobs of the pool can be marked tasks of an earlier channel.
         self._consumer: Any = None
         self._has_timer = False
 
