@@ -137,8 +137,8 @@ func (m *model) callAgain(c modelCall, void *fsmpb.Step) *fsmpb.Error {
 			revived += child.weight()
 			hasChanged := e.Hashes != nil && !bytes.HasPrefix(e.Hashes[8*i:], itemHash(items[i]))
 			if hasChanged && x.misfits && child.hasDied() && child.restarts == 0 {
-				content := contentOf(child.content)
-				content.Body = contentOf(items[i].Content).Body
+				content, item := contentOf(child.content), contentOf(items[i].Content)
+				content.Body, content.Attributes = item.Body, withMeta(content.Attributes, labelIn(item.Attributes, metaAttribute).GetStringValue())
 				child.content, child.edited, child.misfits = encode(content), true, true
 				copy(e.Hashes[8*i:], itemHash(items[i]))
 			} else if hasChanged {

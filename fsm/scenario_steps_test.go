@@ -60,7 +60,7 @@ func (s *scenario) stepCommand(verb string, args []string, a arguments) string {
 	}
 	for i, item := range items {
 		w.Children = append(w.Children, s.message(item, arguments{options: map[string]string{
-			"name": a.options["name"], "set": a.options["set"],
+			"name": a.options["name"], "set": a.options["set"], "attributes": a.options["attributes"],
 		}}))
 		w.Children[i].Group = a.options["group"]
 	}

@@ -171,7 +171,7 @@ func (s *state) callAgain(c *call, position uint16, earlier *fsmpb.Step) *fsmpb.
 	return nil
 }
 
-// passEditOn gives a dead child the body of its changed item n, if an operator has edited the parent.
+// passEditOn gives a dead child the body of its changed item n with its types, if an operator has edited the parent.
 // Otherwise it returns false, because the entries of the child may fit only its own payload.
 func (s *state) passEditOn(c *call, f *failedItem, n *fsmpb.NewMessage) bool {
 	q, m := f.in, &f.child
@@ -179,8 +179,8 @@ func (s *state) passEditOn(c *call, f *failedItem, n *fsmpb.NewMessage) bool {
 		return false
 	}
 	stored := s.content(q, m.number)
-	content := contentOf(stored.Content)
-	content.Body = contentOf(n.Content).Body
+	content, item := contentOf(stored.Content), contentOf(n.Content)
+	content.Body, content.Attributes = item.Body, withMeta(content.Attributes, labelIn(item.Attributes, metaAttribute).GetStringValue())
 	stored.Content = s.encode(content)
 	s.countJob(q, m.number, -m.openBytes(), 0)
 	s.replaceContent(q, m, stored)
