@@ -68,7 +68,8 @@ func (s *state) rejectsRetry(q, to *queue, m *message, r *fsmpb.MessageReturn) *
 	if m.rerunAs != 0 {
 		return &fsmpb.Error{Code: CodeKeyHasRival, Holder: m.rerunAs}
 	}
-	key := s.content(q, m.number).Key
+	job := s.content(q, m.number)
+	key := job.Key
 	if key == "" || s.keySuccessor(q, m) != 0 { // such a job has not begun
 		return nil
 	}
@@ -76,21 +77,27 @@ func (s *state) rejectsRetry(q, to *queue, m *message, r *fsmpb.MessageReturn) *
 	if other != nil && s.content(to, other.number).IfExists != byWindow { // the retry would not wait for an older job either
 		return &fsmpb.Error{Code: CodeKeyHasRival, Holder: other.number}
 	}
-	if newer := s.deadReplacement(to, m, key); newer != 0 {
+	if newer := s.deadReplacement(to, m, job); newer != 0 {
 		return &fsmpb.Error{Code: CodeKeyHasRival, Holder: newer}
 	}
 	return nil
 }
 
-// deadReplacement returns a job that is newer than m, was sent to q with REPLACE or UPDATE, and has died there, or 0.
+// supplants reports whether a newer job has a payload that must run instead of that of an older one.
+func supplants(newer, older fsmpb.IfExists) bool {
+	hasOwnPayload := func(how fsmpb.IfExists) bool { return how == fsmpb.IfExists_REPLACE || how == fsmpb.IfExists_UPDATE }
+	return hasOwnPayload(newer) || newer == fsmpb.IfExists_IGNORE && hasOwnPayload(older)
+}
+
+// deadReplacement returns a job that supplants m and has died in q, or 0. job is the record of m.
 // Each search stops at the first job that is done or has died, because a schedule can have many runs with one key.
-func (s *state) deadReplacement(q *queue, m *message, key string) uint64 {
+func (s *state) deadReplacement(q *queue, m *message, job *fsmpb.Message) uint64 {
 	for _, in := range s.placesOf(q) {
 		for _, ended := range [...]bool{false, true} {
 			if in == q && !ended {
 				continue
 			}
-			for number := range s.jobsWithKey(in, indexEntry{keyText(in.rec.Settings, m.group, key), ended}) {
+			for number := range s.jobsWithKey(in, indexEntry{keyText(in.rec.Settings, m.group, job.Key), ended}) {
 				other, ok := s.stored(in, number)
 				if number <= m.number || in == q && other.state == done {
 					break
@@ -98,7 +105,7 @@ func (s *state) deadReplacement(q *queue, m *message, key string) uint64 {
 				if !ok || !other.diedIn(q, in) {
 					continue
 				}
-				if how := s.content(in, number).IfExists; how == fsmpb.IfExists_REPLACE || how == fsmpb.IfExists_UPDATE {
+				if supplants(s.content(in, number).IfExists, job.IfExists) {
 					return number
 				}
 				break

@@ -62,9 +62,9 @@ func (m *model) hasDeadReplacement(q *modelQueue, x *modelMessage) bool {
 	if letters := m.queues[q.settings.DeadLetterQueue]; letters != nil {
 		candidates = append(candidates, last(letters, true), last(letters, false))
 	}
+	replaces := func(o *modelMessage) bool { return isReplacement(&fsmpb.NewMessage{IfExists: o.ifExists}) }
 	return slices.ContainsFunc(candidates, func(o *modelMessage) bool {
-		return o != nil && o.number > x.number && o.place != "done" &&
-			(o.ifExists == fsmpb.IfExists_REPLACE || o.ifExists == fsmpb.IfExists_UPDATE)
+		return o != nil && o.number > x.number && o.place != "done" && o.ifExists != byWindow && (replaces(o) || replaces(x))
 	})
 }
 
