@@ -94,6 +94,19 @@ def test_reader_with_other_defaults_and_more_fields_finds_the_same_fields_unset(
     assert Codec("payload", NewPatch).decode(with_notes(str(sent), sent.packed())).model_fields_set == {"zip", "due"}
 
 
+def test_reader_with_other_types_and_fewer_fields_finds_the_same_fields_unset():
+    class OldAddress(BaseModel):
+        city: str = "Berlin"
+
+    class OldPatch(Patch):
+        price: float = 0
+        tags: list[str] = []
+        address: OldAddress = OldAddress()
+
+    sent = Codec("payload", Patch).encode(Patch(zip="10115", due=None))
+    assert Codec("payload", OldPatch).decode(with_notes(str(sent), sent.packed())).model_fields_set == {"zip", "due"}
+
+
 def test_types_of_a_step_apply_only_to_their_own_value():
     saved = encode_step_value(timedelta(1), None)
     assert isinstance(with_notes(str(saved), saved.packed()), Noted)

@@ -8,7 +8,7 @@ from collections.abc import Iterable
 from typing import Any
 
 META_ATTRIBUTE = "fastqueue.meta"
-_OF_PAYLOADS = {"zones", "unset"}  # An operator can edit a payload, so each of these notes applies wherever it still fits.
+_OF_PAYLOADS = {"zones", "unset", "edited"}  # After an operator has edited a payload, these notes apply wherever they still fit.
 
 Skipped = dict[type, set[str]]
 """The fields of each class that need no look inside. Walking a long list in Python takes longer than writing and reading its JSON."""
@@ -26,9 +26,8 @@ class Noted(str):
         return noted
 
     def packed(self) -> str:
-        """Long notes repeat themselves. The types of a step fit only their own JSON, so they get its checksum."""
-        notes = self.notes if self.notes.keys() <= _OF_PAYLOADS else self.notes | {"crc": zlib.crc32(self.encode())}
-        text = json.dumps(notes, separators=(",", ":"))
+        """Adds the checksum of the JSON, which reveals an edit. Long notes repeat themselves, so they are compressed."""
+        text = json.dumps(self.notes | {"crc": zlib.crc32(self.encode())}, separators=(",", ":"))
         return text if len(text) < 500 else base64.b64encode(zlib.compress(text.encode())).decode()
 
 
@@ -36,8 +35,9 @@ def with_notes(text: str, packed: Any) -> str:
     """Ignores notes that it cannot read."""
     try:
         notes = packed and json.loads(packed if packed[0] == "{" else zlib.decompressobj().decompress(base64.b64decode(packed), 1 << 24))
-        fits = notes and (set(notes) <= _OF_PAYLOADS or notes["crc"] == zlib.crc32(text.encode()))
-        return Noted.of(text, **notes) if fits else text
+        if notes and notes["crc"] == zlib.crc32(text.encode()):
+            return Noted.of(text, **notes)
+        return Noted.of(text, **notes | {"edited": True}) if notes and set(notes) - {"crc"} <= _OF_PAYLOADS else text
     except ValueError, LookupError, TypeError, RecursionError, zlib.error:
         return text
 
