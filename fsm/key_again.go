@@ -9,14 +9,12 @@ import (
 // The deduplication window drops repeated sends. Two sends are no repeats, although they have a key
 // that is taken: the one after a cancel by that key, and the next run that a poller sends itself.
 
-// cancelByKey cancels the job that a key names and its other open jobs, and ends the window. If m is
-// a replacement, the job for which it waits goes on.
+// cancelByKey cancels the job that a key names and its other open jobs, and ends the window.
 func (s *state) cancelByKey(q *queue, m *message, text, result string, how *fsmpb.Cancel) *fsmpb.Error {
 	var others []uint64
 	for number := range s.jobsWithKey(q, indexEntry{text: text}) {
 		other, _ := s.find(q, number)
-		isAwaited := number == m.waitsFor || m.awaitsKey() && (other.hasSteps() || other.stop != noStop)
-		if number == m.number || isAwaited || other.hasDied() {
+		if number == m.number || other.hasDied() {
 			continue
 		}
 		if other.cannotFinish() && !how.GetForce() {

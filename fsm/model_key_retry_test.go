@@ -68,12 +68,11 @@ func (m *model) hasDeadReplacement(q *modelQueue, x *modelMessage) bool {
 	})
 }
 
-// cancelByKey cancels all open jobs with a key, except one for which x waits.
+// cancelByKey cancels all open jobs with a key.
 func (m *model) cancelByKey(q *modelQueue, x *modelMessage, text string, how *fsmpb.Cancel, result string) (code string) {
 	all := []*modelMessage{x}
 	for _, o := range slices.Backward(q.messages) {
-		isAwaited := o.number == x.waitsFor || x.awaitsKey() && (o.hasSteps() || o.stop != nil)
-		if o == x || o.name != text || o.hasDied() || isAwaited {
+		if o == x || o.name != text || o.hasDied() {
 			continue
 		}
 		if o.cannotFinish() && !how.GetForce() {
