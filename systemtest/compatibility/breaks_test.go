@@ -222,6 +222,7 @@ var intendedBreaks = []intendedBreak{
 	{changelog: "returns an Observable or a query builder"},
 	{changelog: "reading a class's getter from a step's value"},
 	{changelog: "an object whose JSON is a string"},
+	{changelog: "`sendMany` stops after a request"},
 	{changelog: "the error of a batch that has stored some of its jobs"},
 	{changelog: "TypeScript's outbox refuses a database object"},
 	{changelog: "TypeScript refuses two different handlers"},

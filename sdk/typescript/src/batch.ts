@@ -23,7 +23,10 @@ export class BatchError<Out = unknown> extends FastQueueError {
 
 const maxBatchEntries = 1000;
 
-/** @internal Sends any number of messages in their order. It throws only if the first request fails as a whole. */
+/**
+ * @internal Sends any number of messages in their order, and stops after a request with a failed message, which later ones would overtake.
+ * It throws only if the first request fails as a whole.
+ */
 export async function sendEntries<Out>(source: JobSource, entries: Entry[]): Promise<(JobHandle<Out> | FastQueueError)[]> {
   const jobs: (JobHandle<Out> | FastQueueError)[] = [];
   for (const batch of batchesOf(entries)) {
@@ -31,9 +34,11 @@ export async function sendEntries<Out>(source: JobSource, entries: Entry[]): Pro
       jobs.push(...jobsOf<Out>(source, batch, await requestSend(source.http, source.path, batch)));
     } catch (error) {
       if (jobs.length === 0 || !(error instanceof FastQueueError)) throw error;
-      const unsent = new FastQueueError({ code: "not_sent", detail: "An earlier request has failed. Send this message again." });
-      const failed = jobs.length + batch.length;
-      return entries.map((_, i) => jobs[i] ?? (i < failed ? error : unsent));
+      jobs.push(...batch.map(() => error));
+    }
+    if (jobs.slice(-batch.length).some((job) => job instanceof FastQueueError)) {
+      const unsent = new FastQueueError({ code: "not_sent", detail: "An earlier message has failed. Send this message again." });
+      return entries.map((_, i) => jobs[i] ?? unsent);
     }
   }
   return jobs;

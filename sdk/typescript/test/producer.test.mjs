@@ -66,6 +66,12 @@ test("a full queue fails only the messages that do not fit", async ({ expect }) 
   expect(await failure(queue.send(4))).toBeInstanceOf(QueueFullError);
 });
 
+test("no message overtakes those that an earlier request has failed to store", async ({ expect }) => {
+  const queue = await newQueue({ maxLength: 999 });
+  const error = await failure(queue.sendMany(Array.from({ length: 1001 }, (_, data) => ({ data }))));
+  expect(error.jobs.slice(998).map((job) => job.code)).toEqual([undefined, "queue_full", "not_sent"]);
+});
+
 test("a later request that fails keeps the handles of the earlier ones", async ({ expect }) => {
   const queue = await newQueue();
   const error = await failure(queue.sendMany(Array.from({ length: 2001 }, (_, i) => ({ data: i, priority: i === 1500 ? 0.5 : 0 }))));
