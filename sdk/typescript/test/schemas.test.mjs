@@ -37,6 +37,17 @@ test.for([
   [User.loose(), account, account],
   [z.object({ a: z.number(), b: z.number().optional() }).transform(({ a, b = 0 }) => ({ a: a - b })), { a: 3, b: 1 }, { a: 3, b: 1 }],
   [User.transform(({ email }) => ({ to: email })), { email: "a" }, { email: "a" }],
+  [User.transform(({ email }) => ({ to: email })), account, { email: "a" }],
+  [z.object({ user: User.transform(({ email }) => email) }), { user: account }, { user: { email: "a" } }],
+  [z.array(User).transform((users) => users.slice(1)), [account, account], [{ email: "a" }, { email: "a" }]],
+  [
+    z.object({ user: User, extra: z.any() }).transform((all) => Object.values(all)),
+    { user: account, extra: { a: 1 } },
+    { user: { email: "a" }, extra: { a: 1 } },
+  ],
+  [User.transform(async ({ email }) => email), account, { email: "a" }],
+  [User.loose().transform((user) => JSON.stringify(user)), account, account],
+  [z.any().transform((user) => structuredClone(user).email), account, account],
   [z.string().trim(), " a", " a"],
 ])("a payload has the fields that its schema reads: %#", async ([schema, data, body], { expect }) => {
   expect(await bodyFor(schema, data)).toEqual(body);

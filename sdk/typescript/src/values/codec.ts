@@ -1,12 +1,12 @@
-import { isDeepStrictEqual } from "node:util";
 import { checkText } from "../check.js";
 import { hasCode, invalid } from "../errors.js";
 import { fatal } from "../verdict.js";
-import { choicesFor } from "./declared-fields.js";
+import { choicesFor, compareFields } from "./declared-fields.js";
 import { changedNumbers, guardNumbers } from "./json.js";
+import { ReadFields } from "./read-fields.js";
 import { Revival } from "./revival.js";
 import { type Issue, namesOf, type Schema, type Validated } from "./schema.js";
-import { copyOfPlain, LossError, type Parsed, restore, type Stored, write } from "./types.js";
+import { copyOfPlain, isSameValue, LossError, type Parsed, restore, type Stored, write } from "./types.js";
 
 type What = "payload" | "result" | "value";
 type Maybe<T> = T | Promise<T>;
@@ -63,13 +63,38 @@ export class Codec {
       const input = parsed.value ?? this.#inputIn(stored);
       // The schema gets its own copy, because a field that it deletes in place must still count as dropped.
       const copy = parsed.value ? copyOfPlain(input) : this.#inputIn(stored);
-      return after(this.#check(copy, stored), (output) => {
-        const choices = choicesFor(input, output, !this.#traits.isPartial);
-        return after(this.#checkRepeatable(input, output), () =>
-          after(this.#firstWith(output, choices), (better) => this.#checkTypes(better ?? stored, output)),
-        );
+      return after(this.#check(copy, stored), (output) =>
+        after(this.#checkRepeatable(input, output), () =>
+          after(this.#withDeclaredFields(input, output, stored), (better) => this.#checkTypes(better ?? stored, output)),
+        ),
+      );
+    });
+  }
+
+  /** Writes an input that gives the same output, but has the fields that the schema declares. Without one, it returns undefined. */
+  #withDeclaredFields(input: unknown, output: unknown, stored: Stored): Maybe<Stored | undefined> {
+    const drops = !this.#traits.isPartial;
+    const fields = compareFields(input, output, drops);
+    if (fields === "same") return undefined;
+    return after(this.#firstWith(output, fields === "other" ? choicesFor(input, output, drops) : []), (better) => {
+      if (better || !drops) return better;
+      return after(this.#readPartOf(stored), (used) => {
+        const others = [true, false].flatMap((drops) => choicesFor(input, output, drops));
+        return this.#firstWith(output, [...choicesFor(used, output, false), used, ...others]);
       });
     });
+  }
+
+  /** A schema can fail on the watching proxies, as structuredClone does. What it has read until then is still worth a try. */
+  #readPartOf(stored: Stored): Maybe<unknown> {
+    const read = new ReadFields(this.#inputIn(stored));
+    const used = () => read.used;
+    try {
+      const validated = this.#validate(read.watched);
+      return validated instanceof Promise ? validated.then(used, used) : used();
+    } catch {
+      return used();
+    }
   }
 
   /** Returns the input from which a forwarded value has come, if the schema would change the value itself once more. */
@@ -131,7 +156,7 @@ export class Codec {
     try {
       const stored = this.#write(input);
       const read = this.#check(this.#inputIn(stored), stored);
-      const compare = (again: unknown) => (isDeepStrictEqual(again, output) ? stored : next());
+      const compare = (again: unknown) => (isSameValue(again, output) ? stored : next());
       return read instanceof Promise ? read.then(compare, next) : compare(read);
     } catch {
       return next();
@@ -154,7 +179,7 @@ export class Codec {
     const { text, types, beyondJson } = stored;
     if (!types || this.#traits.hasTypes) return stored;
     return after(this.decode(text), (read) => {
-      if (!beyondJson || (this.#schema && isDeepStrictEqual(read, output))) return { text };
+      if (!beyondJson || (this.#schema && isSameValue(read, output))) return { text };
       const advice = this.#what === "result" ? "Declare that type in the schema of the option result" : "Use a string or an array";
       throw this.#invalid(`The ${this.#what} contains ${beyondJson}, which JSON does not have. ${advice}.`);
     });

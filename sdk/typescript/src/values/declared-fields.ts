@@ -10,23 +10,31 @@ interface Rules {
   drops: boolean;
   /** Selects the fields of the output to add. */
   fills: (value: unknown) => boolean;
+  /** The merge sets this if it cannot follow a part of the input into the output. */
+  isReshaped?: boolean;
 }
 
-function isObject(value: unknown): value is Fields {
+export function isObject(value: unknown): value is Fields {
   return typeof value === "object" && value !== null && Object.getPrototypeOf(value) === Object.prototype;
 }
 
 /** Two runs of a schema can read the same time from the clock, so they cannot prove that such a default is constant. */
-const mayBeTime = (value: unknown) => /\d{10}|\d{4}-\d\d-\d\d/.test(inspect(value, { depth: 8 }));
+const mayBeTime = (value: unknown) => /\d{10}|\d{4}-\d\d-\d\d|Temporal\./.test(inspect(value, { depth: 8 }));
 
 /**
  * Returns what could be stored instead of the input, best first: without undeclared fields, and with the defaults that
  * another run would not repeat. A transform can look like either, so the caller must check that a choice gives the same output.
  */
 export function choicesFor(input: unknown, output: unknown, drops: boolean): unknown[] {
-  const always = () => true;
-  if (merge(input, output, { drops, fills: always }) === input) return [];
-  return [...new Set([drops, false])].flatMap((drops) => [mayBeTime, always].map((fills) => merge(input, output, { drops, fills })));
+  return [mayBeTime, () => true].map((fills) => merge(input, output, { drops, fills }));
+}
+
+/** Reports whether the output has the fields of the input, has other ones, or has turned an object or a list into something else. */
+export function compareFields(input: unknown, output: unknown, drops: boolean): "same" | "other" | "reshaped" {
+  const rules: Rules = { drops, fills: () => true };
+  const merged = merge(input, output, rules);
+  if (drops && rules.isReshaped) return "reshaped";
+  return merged === input ? "same" : "other";
 }
 
 /** Copies only the parts that change. */
@@ -34,6 +42,7 @@ function merge(input: unknown, output: unknown, rules: Rules): unknown {
   if (input === output || typeof input !== "object") return input;
   if (Array.isArray(input) && Array.isArray(output)) {
     let items = input;
+    rules.isReshaped ||= input.length !== output.length;
     for (let i = 0; i < input.length; i++) {
       const item = merge(input[i], output[i], rules);
       if (item === input[i]) continue;
@@ -43,6 +52,7 @@ function merge(input: unknown, output: unknown, rules: Rules): unknown {
     return items;
   }
   if (isObject(input) && isObject(output)) return mergeFields(input, output, rules);
+  rules.isReshaped ||= isObject(input) || Array.isArray(input);
   if (!(input instanceof Map && output instanceof Map) && !(input instanceof Set && output instanceof Set)) return input;
   const members = [...input];
   const merged = merge(members, [...output], rules);

@@ -2,9 +2,9 @@
 // rejects its text, and names the place. So each such place gets its next possible meaning, until the schema agrees.
 
 import { type Issue, namesOf } from "./schema.js";
+import { asTemporal, isIsoTime } from "./temporal.js";
 
-const isoTime = /^[+-]?\d{4,6}-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:\d\d)$/;
-const asDate = (json: unknown) => (typeof json === "string" && isoTime.test(json) ? new Date(json) : json);
+const asDate = (json: unknown) => (typeof json === "string" && isIsoTime(json) ? new Date(json) : json);
 const asBigInt = (json: unknown) => (typeof json === "string" && /^-?\d+$/.test(json) ? BigInt(json) : json);
 const asBoth = (json: unknown) => asBigInt(asDate(json));
 const kindOf = (value: unknown) => Object.prototype.toString.call(value);
@@ -14,18 +14,30 @@ const partOf = (value: unknown, path: string[]) => path.reduce((part, name) => O
 function* meaningsOf(json: unknown): Generator<unknown> {
   if (typeof json === "string") {
     if (asBoth(json) !== json) yield asBoth(json);
+    const temporal = asTemporal(json);
+    if (temporal !== json) yield temporal;
     const bytes = Buffer.from(json, "base64");
     if (bytes.toString("base64") === json) yield new Uint8Array(bytes);
     if (URL.canParse(json)) yield new URL(json);
   }
   if (typeof json !== "object" || json === null) return;
   if ("type" in json && json.type === "Buffer" && "data" in json && Array.isArray(json.data)) yield Buffer.from(json.data);
-  for (const convert of [(part: unknown) => part, asDate, asBigInt, asBoth]) {
+  for (const convert of [(part: unknown) => part, asDate, asBigInt, asBoth, asTemporal]) {
     const copy = JSON.parse(JSON.stringify(json), (_, part) => convert(part));
     if (Array.isArray(copy)) yield new Set(copy);
     if (Array.isArray(copy) && copy.every((pair) => Array.isArray(pair) && pair.length === 2)) yield new Map(copy);
     yield copy;
   }
+}
+
+/** Copies the arrays and plain objects. It reads no getter, because that of a changed number throws. */
+function copyOf(part: unknown): unknown {
+  if (!Array.isArray(part) && kindOf(part) !== "[object Object]") return part;
+  const fields = Object.getOwnPropertyDescriptors(part);
+  for (const field of Object.values(fields)) {
+    if ("value" in field) field.value = copyOf(field.value);
+  }
+  return Object.defineProperties(Array.isArray(part) ? [] : {}, fields);
 }
 
 export class Revival {
@@ -36,8 +48,9 @@ export class Revival {
     this.#top = { value: json };
   }
 
+  /** Each read gives a copy, because a schema can change its input in place. */
   get value(): unknown {
-    return this.#top.value;
+    return copyOf(this.#top.value);
   }
 
   /** Changes each place that has an issue. Returns false if one has no further meaning. */

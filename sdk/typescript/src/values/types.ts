@@ -5,6 +5,7 @@ import { deflateRawSync, inflateRawSync } from "node:zlib";
 import { changedNumbers } from "./json.js";
 import { gettersField, gettersOf, withLostGetters } from "./lost-getters.js";
 import { SuperJSON } from "./superjson.js";
+import { isIsoTime, readTemporal, temporalClasses } from "./temporal.js";
 import { convertParts, type TypeTree } from "./type-paths.js";
 
 /** A value as the cluster stores it. */
@@ -25,16 +26,6 @@ const maxUnpackedBytes = 16 << 20;
 /** Deeper values take the slow way, which notices a circle. */
 const maxQuickDepth = 50;
 const errorTypes = [Error, AggregateError, EvalError, RangeError, ReferenceError, SyntaxError, TypeError, URIError];
-const temporalTypes = [
-  "Duration",
-  "Instant",
-  "PlainDate",
-  "PlainDateTime",
-  "PlainMonthDay",
-  "PlainTime",
-  "PlainYearMonth",
-  "ZonedDateTime",
-] as const;
 
 /** superjson refuses these names, so they get one more $ while it runs. */
 const reservedName = /^\$*(__proto__|constructor|prototype)$/;
@@ -48,7 +39,7 @@ register("Map", (pairs: [unknown, unknown][]) => new Map(pairs));
 register("bytes", (text: string) => new Uint8Array(Buffer.from(text, "base64")));
 register("Buffer", (json: Buffer) => Buffer.from(json));
 register("instance", withLostGetters);
-for (const name of temporalTypes) register(`Temporal.${name}`, (text: string) => Temporal[name].from(text));
+for (const name of temporalClasses) register(`Temporal.${name}`, (text: string) => readTemporal(name, text));
 register("Error", ({ name, message, ...others }: Error) => {
   const type = errorTypes.find((one) => one.name === name);
   return Object.assign(Reflect.construct(Error, [message], type ?? Error), type ? {} : { name }, others);
@@ -118,11 +109,23 @@ function restoreWhole(text: string, values: TypeTree): unknown {
   }
 }
 
-/** A type fits if the part has the same JSON with it as without it. */
+/** A type fits if the part has the same JSON with it as without it. Only a time has several texts. */
 function restorePart(part: unknown, type: unknown): unknown {
   const value = withTypes(part, [type]);
+  if (typeof part === "string" && (kindOf(value).startsWith("Temporal.") || (kinds.isDate(value) && isIsoTime(part)))) return value;
   const [before, after] = [part, value].map((one) => JSON.parse(write([one], true).text));
   return isDeepStrictEqual(before, after) ? value : part;
+}
+
+/** Unlike isDeepStrictEqual, it sees private fields that show in the JSON, such as those of Temporal. */
+export function isSameValue(a: unknown, b: unknown): boolean {
+  if (!isDeepStrictEqual(a, b)) return false;
+  try {
+    const [textOfA, textOfB] = [write([a]).text, write([b]).text];
+    return textOfA === textOfB || isDeepStrictEqual(JSON.parse(textOfA), JSON.parse(textOfB));
+  } catch {
+    return true; // The output of a schema need not have any JSON.
+  }
 }
 
 /** Returns a deep copy of a value that is plain JSON. */
