@@ -29,7 +29,12 @@ func consoleRoute() *route {
 // identifyBrowser takes the credential from the login cookie. Without a valid one, the caller stays anonymous.
 // It checks only the token, because this node's state can be older than the login. The console's first query decides the rest.
 func (s *Server) identifyBrowser(r *request) {
-	cookie, err := r.http.Cookie(console.CookieName(s.node.Cluster().ClusterID))
+	clusterID := s.node.Cluster().ClusterID
+	if clusterID == "" { // The node has not read its data directory yet, so it does not know the name of the cookie.
+		r.cookieErr = &fsm.Error{Code: cluster.CodeNoLeader}
+		return
+	}
+	cookie, err := r.http.Cookie(console.CookieName(clusterID))
 	if err != nil {
 		return
 	}

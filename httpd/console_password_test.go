@@ -38,7 +38,9 @@ func TestConsoleLoginOutlastsARestartOfAllNodes(t *testing.T) {
 		a.node.err = nil
 		v.open("/console/queues", "", 200, "Log out")
 	}
-	a.node.staleErr = nil
+	a.node.staleErr, a.node.starting = nil, true
+	v.open("/console/queues", "", 503, "cannot check your login")
+	a.node.starting = false
 	a.must("DELETE", "/v1/auth/users/ada", "")
 	v.isAnonymous()
 }

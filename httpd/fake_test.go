@@ -29,6 +29,7 @@ type fakeNode struct {
 	notReady []string
 
 	draining bool
+	starting bool // it has not read its data directory yet
 
 	lastID   uint64
 	users    map[string]*fsmpb.User
@@ -98,6 +99,9 @@ func (n *fakeNode) Contact() cluster.Contact {
 }
 
 func (n *fakeNode) Cluster() cluster.View {
+	if n.starting {
+		return cluster.View{}
+	}
 	return cluster.View{ClusterID: "c1", Node: "n1", Leader: "n2", Term: 3, LeaderLastContactMs: 12, Summary: "Well.", Members: []cluster.MemberView{
 		{Name: "n1", ID: "n1-abc", Voter: true, HTTP: "h:1", Cluster: "h:2", Lag: 4, Version: "v", LastContactMs: -1,
 			Up: true, Ready: true, LagSeconds: .5, AppliedIndex: 7, DiskFree: 9, ClockDifferenceMs: -3}},
