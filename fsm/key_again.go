@@ -17,10 +17,11 @@ func (s *state) cancelByKey(q *queue, m *message, text, result string, how *fsmp
 		if number == m.number || other.hasDied() {
 			continue
 		}
-		if other.cannotFinish() && !how.GetForce() {
+		if !other.cannotFinish() || how.GetForce() {
+			others = append(others, number)
+		} else if other.stop == noStop { // A stopped job ends by itself, with its rollback.
 			return reject(CodeCompensationsHeld)
 		}
-		others = append(others, number)
 	}
 	s.cancel(q, m, how, result)
 	s.countEnd(q, m, &q.activity.Deleted)

@@ -90,7 +90,7 @@ func supplants(newer, older fsmpb.IfExists) bool {
 }
 
 // deadReplacement returns a job that supplants m and has died in q, or 0. job is the record of m.
-// Each search stops at the first job that is done or has died, because a schedule can have many runs with one key.
+// Each search stops at a job that is done. Without IfExists it also stops at a dead one, because a schedule can have many runs with one key.
 func (s *state) deadReplacement(q *queue, m *message, job *fsmpb.Message) uint64 {
 	for _, in := range s.placesOf(q) {
 		for _, ended := range [...]bool{false, true} {
@@ -108,7 +108,9 @@ func (s *state) deadReplacement(q *queue, m *message, job *fsmpb.Message) uint64
 				if supplants(s.content(in, number).IfExists, job.IfExists) {
 					return number
 				}
-				break
+				if job.IfExists == byWindow {
+					break
+				}
 			}
 		}
 	}

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"cmp"
+	"math"
 	"slices"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
@@ -52,20 +53,27 @@ func (m *model) hasRival(q, to *modelQueue, x *modelMessage) bool {
 
 // hasDeadReplacement reports whether a newer payload for the key of x has died in q.
 func (m *model) hasDeadReplacement(q *modelQueue, x *modelMessage) bool {
-	last := func(in *modelQueue, open bool) *modelMessage {
-		return in.job(in.newest(true, func(o *modelMessage) bool {
-			diedHere := in.find(o.number) != nil && (in == q && o.place == "dead" || o.source == m.nameOf(q))
-			return o.name == in.inGroup(x.group, x.key) && o.countsAsOpen() == open && (diedHere || in == q && o.place == "done")
-		}))
-	}
-	candidates := []*modelMessage{last(q, false)}
-	if letters := m.queues[q.settings.DeadLetterQueue]; letters != nil {
-		candidates = append(candidates, last(letters, true), last(letters, false))
-	}
 	replaces := func(o *modelMessage) bool { return isReplacement(&fsmpb.NewMessage{IfExists: o.ifExists}) }
-	return slices.ContainsFunc(candidates, func(o *modelMessage) bool {
-		return o != nil && o.number > x.number && o.place != "done" && o.ifExists != byWindow && (replaces(o) || replaces(x))
-	})
+	isAmong := func(in *modelQueue, open bool) bool {
+		for below := uint64(math.MaxUint64); ; {
+			o := in.job(in.newest(true, func(o *modelMessage) bool {
+				diedHere := in.find(o.number) != nil && (in == q && o.place == "dead" || o.source == m.nameOf(q))
+				isBetween := o.number > x.number && o.number < below
+				return isBetween && o.name == in.inGroup(x.group, x.key) && o.countsAsOpen() == open && (diedHere || in == q && o.place == "done")
+			}))
+			switch {
+			case o == nil || o.place == "done":
+				return false
+			case o.ifExists != byWindow && (replaces(o) || replaces(x)):
+				return true
+			case x.ifExists == byWindow:
+				return false
+			}
+			below = o.number
+		}
+	}
+	letters := m.queues[q.settings.DeadLetterQueue]
+	return isAmong(q, false) || letters != nil && (isAmong(letters, true) || isAmong(letters, false))
 }
 
 // cancelByKey cancels all open jobs with a key.
@@ -76,6 +84,9 @@ func (m *model) cancelByKey(q *modelQueue, x *modelMessage, text string, how *fs
 			continue
 		}
 		if o.cannotFinish() && !how.GetForce() {
+			if o.stop != nil {
+				continue
+			}
 			return CodeCompensationsHeld
 		}
 		all = append(all, o)
