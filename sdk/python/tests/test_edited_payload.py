@@ -7,7 +7,7 @@ from uuid import UUID, uuid4
 from zoneinfo import ZoneInfo
 
 import pytest
-from pydantic import BaseModel, Field
+from pydantic import BaseModel, Field, model_validator
 
 from fastqueue._values._codec import Codec
 from fastqueue._values._notes import Noted, with_notes
@@ -105,6 +105,17 @@ def test_reader_with_other_types_and_fewer_fields_finds_the_same_fields_unset():
 
     sent = Codec("payload", Patch).encode(Patch(zip="10115", due=None))
     assert Codec("payload", OldPatch).decode(with_notes(str(sent), sent.packed())).model_fields_set == {"zip", "due"}
+
+
+def test_field_that_the_validator_of_a_reader_fills_is_set():
+    class NewPatch(Patch):
+        @model_validator(mode="before")
+        @classmethod
+        def add_mail(cls, fields):
+            return fields | {"mail": f"{fields['zip']}@example.org"}
+
+    sent = Codec("payload", Patch).encode(Patch(zip="10115", due=None))
+    assert Codec("payload", NewPatch).decode(with_notes(str(sent), sent.packed())).model_fields_set == {"zip", "due", "email"}
 
 
 def test_types_of_a_step_apply_only_to_their_own_value():

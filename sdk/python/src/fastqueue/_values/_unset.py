@@ -31,10 +31,15 @@ def unset_fields(value: Any, read: Any, skipped: Skipped) -> dict[str, Any]:
 
 
 def restore_unset_fields(value: Any, tree: Any, *, is_edited: bool) -> None:
-    """Unsets the noted fields of a value that was just read. Marks count only after an edit, because another type changes them, too."""
+    """Unsets the noted fields of a value that was just read.
+
+    Another type in the reader's model changes a mark, too. So without an edit only None is compared, which a validator may have filled.
+    """
     if isinstance(tree, dict):
         if _is_model(value) and isinstance(marks := tree.get("*"), dict):
-            unchanged = [name for name, mark in marks.items() if not is_edited or _mark(vars(value).get(name)) == mark]
+            unchanged = [
+                name for name, mark in marks.items() if (mark is not None and not is_edited) or _mark(vars(value).get(name)) == mark
+            ]
             value.__pydantic_fields_set__.difference_update(unchanged)
         for key, part in parts_of(value) if tree.keys() - {"*"} or isinstance(value, dict) else ():
             restore_unset_fields(part, tree.get(str(key)), is_edited=is_edited)
