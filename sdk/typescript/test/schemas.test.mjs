@@ -13,6 +13,18 @@ const cents = z.number().transform((dollars) => 100 * dollars);
 const User = z.object({ email: z.string() });
 const account = { email: "a", passwordHash: "secret" };
 
+class Wrapped {
+  #user;
+
+  constructor(user) {
+    this.#user = user;
+  }
+
+  get hash() {
+    return this.#user.passwordHash;
+  }
+}
+
 function dropHashInPlace(user) {
   delete user.passwordHash;
   return user;
@@ -48,6 +60,9 @@ test.for([
   [User.transform(async ({ email }) => email), account, { email: "a" }],
   [User.loose().transform((user) => JSON.stringify(user)), account, account],
   [z.any().transform((user) => structuredClone(user).email), account, account],
+  [z.object({ nick: z.string().optional() }).transform(({ nick }) => nick ?? "anonymous"), account, {}],
+  [z.custom((user) => user.email).transform((user) => new Wrapped(user)), account, account],
+  [z.object({ user: z.unknown().transform((user) => new Wrapped(user)) }), { user: account, token: "t" }, { user: account }],
   [z.string().trim(), " a", " a"],
 ])("a payload has the fields that its schema reads: %#", async ([schema, data, body], { expect }) => {
   expect(await bodyFor(schema, data)).toEqual(body);

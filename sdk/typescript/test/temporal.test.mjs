@@ -61,3 +61,15 @@ test.for([
   const { at } = payloads().decode(JSON.stringify({ at: edited }), payloads().encode({ at: value }).types);
   expect([at.constructor, at.toJSON()]).toEqual([value.constructor, json]);
 });
+
+test.for([
+  ["PlainDateTime", "2030-03-01T09:00:00.120450"],
+  ["PlainDateTime", "2030-03-01T09:00"],
+  ["PlainTime", "09:00"],
+  ["ZonedDateTime", "2030-07-01T09:00+02:00[Europe/Berlin]"],
+  ["Duration", "PT0.50S"],
+  ["PlainMonthDay", "--02-29"],
+  ["PlainYearMonth", "2030-03"],
+])("a schema reads a %s as Python or Java writes it: %s", ([name, text], { expect }) => {
+  expect(String(payloads(z.instanceof(Temporal[name])).decode(JSON.stringify(text)))).toBe(String(Temporal[name].from(text)));
+});

@@ -11,6 +11,7 @@ import type { Marks } from "../steps/rollback.js";
 import type { WireEntry } from "../steps/step-entry.js";
 import type { Codec } from "../values/codec.js";
 import { untyped } from "../values/json.js";
+import { isSameValue } from "../values/types.js";
 
 const replayMs = 30_000;
 /** Once a branch is parked, how long the others may stay silent before the job fails or gets a note. */
@@ -177,7 +178,7 @@ export class Replay implements Observer {
 /** A new field with a default changes the text, but not what the compensation reads. */
 async function meansTheSame(codec: Codec, text: string, saved: string): Promise<boolean> {
   try {
-    return isDeepStrictEqual(untyped(text), untyped(saved)) || isDeepStrictEqual(await codec.decode(text), await codec.decode(saved));
+    return isDeepStrictEqual(untyped(text), untyped(saved)) || isSameValue(await codec.decode(text), await codec.decode(saved));
   } catch {
     return false;
   }

@@ -3,7 +3,7 @@ import { hasCode, invalid } from "../errors.js";
 import { fatal } from "../verdict.js";
 import { choicesFor, compareFields } from "./declared-fields.js";
 import { changedNumbers, guardNumbers } from "./json.js";
-import { ReadFields } from "./read-fields.js";
+import { hasOwnInstance, ReadFields } from "./read-fields.js";
 import { Revival } from "./revival.js";
 import { type Issue, namesOf, type Schema, type Validated } from "./schema.js";
 import { copyOfPlain, isSameValue, LossError, type Parsed, restore, type Stored, write } from "./types.js";
@@ -78,9 +78,9 @@ export class Codec {
     if (fields === "same") return undefined;
     return after(this.#firstWith(output, fields === "other" ? choicesFor(input, output, drops) : []), (better) => {
       if (better || !drops) return better;
-      return after(this.#readPartOf(stored), (used) => {
-        const others = [true, false].flatMap((drops) => choicesFor(input, output, drops));
-        return this.#firstWith(output, [...choicesFor(used, output, false), used, ...others]);
+      return after(hasOwnInstance(output) ? input : this.#readPartOf(stored), (used) => {
+        const whole = choicesFor(input, output, false);
+        return this.#firstWith(output, [...choicesFor(used, output, true), ...choicesFor(used, output, false), used, ...whole]);
       });
     });
   }

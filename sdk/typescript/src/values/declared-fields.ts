@@ -18,6 +18,8 @@ export function isObject(value: unknown): value is Fields {
   return typeof value === "object" && value !== null && Object.getPrototypeOf(value) === Object.prototype;
 }
 
+const hasFields = (value: unknown): boolean => isObject(value) || (Array.isArray(value) && value.some(hasFields));
+
 /** Two runs of a schema can read the same time from the clock, so they cannot prove that such a default is constant. */
 const mayBeTime = (value: unknown) => /\d{10}|\d{4}-\d\d-\d\d|Temporal\./.test(inspect(value, { depth: 8 }));
 
@@ -42,7 +44,7 @@ function merge(input: unknown, output: unknown, rules: Rules): unknown {
   if (input === output || typeof input !== "object") return input;
   if (Array.isArray(input) && Array.isArray(output)) {
     let items = input;
-    rules.isReshaped ||= input.length !== output.length;
+    rules.isReshaped ||= input.length !== output.length && hasFields(input);
     for (let i = 0; i < input.length; i++) {
       const item = merge(input[i], output[i], rules);
       if (item === input[i]) continue;
@@ -52,7 +54,7 @@ function merge(input: unknown, output: unknown, rules: Rules): unknown {
     return items;
   }
   if (isObject(input) && isObject(output)) return mergeFields(input, output, rules);
-  rules.isReshaped ||= isObject(input) || Array.isArray(input);
+  rules.isReshaped ||= hasFields(input);
   if (!(input instanceof Map && output instanceof Map) && !(input instanceof Set && output instanceof Set)) return input;
   const members = [...input];
   const merged = merge(members, [...output], rules);

@@ -24,8 +24,8 @@ export class ReadFields {
     if (!isObject(part) && !Array.isArray(part)) return part;
     return new Proxy(part, {
       get: (target, name) => {
-        if (typeof name === "string" && Object.hasOwn(target, name))
-          this.#names.set(part, (this.#names.get(part) ?? new Set<string>()).add(name));
+        const isField = Object.hasOwn(target, name) || !(name in target || name === "then"); // An optional field can be missing.
+        if (typeof name === "string" && isField) this.#names.set(part, (this.#names.get(part) ?? new Set<string>()).add(name));
         return this.#watch(Reflect.get(target, name));
       },
     });
@@ -38,4 +38,13 @@ export class ReadFields {
     const used = Object.entries(part).filter(([name]) => names.has(name));
     return Object.fromEntries(used.map(([name, field]) => [name, this.#prune(field)]));
   }
+}
+
+/** Reports whether a value has an instance of the user's class. That can keep the input in a private field, and read it much later. */
+export function hasOwnInstance(part: unknown, seen = new Set<unknown>()): boolean {
+  if (typeof part !== "object" || part === null || seen.has(part)) return false;
+  seen.add(part);
+  if (isObject(part)) return Object.values(part).some((field) => hasOwnInstance(field, seen));
+  if (Array.isArray(part) || part instanceof Map || part instanceof Set) return [...part].some((item) => hasOwnInstance(item, seen));
+  return Object.prototype.toString.call(part) === "[object Object]";
 }

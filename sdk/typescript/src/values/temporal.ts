@@ -1,42 +1,38 @@
 // The JSON of each class of Temporal is a text, which the method from of that class reads.
 
-export const temporalClasses = [
-  "Duration",
-  "Instant",
-  "PlainDate",
-  "PlainDateTime",
-  "PlainMonthDay",
-  "PlainTime",
-  "PlainYearMonth",
-  "ZonedDateTime",
-] as const;
+/** The shape of a text decides its class, because PlainDate.from would also read a time, and drop all but its date. */
+const shapes = {
+  Duration: /^-?P[\dT]/,
+  Instant: /^[+-]?\d+-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:\d\d)$/,
+  PlainDate: /^[+-]?\d+-\d\d-\d\d(\[u-ca=.*)?$/,
+  PlainDateTime: /^[+-]?\d+-\d\d-\d\dT[\d:.]+(\[u-ca=.*)?$/,
+  PlainMonthDay: /^(--)?\d\d-\d\d$/,
+  PlainTime: /^\d\d:[\d:.]+$/,
+  PlainYearMonth: /^[+-]?\d{4,6}-\d\d$/,
+  ZonedDateTime: /^[+-]?\d+-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:\d\d)\[/,
+};
+
+type TemporalClass = keyof typeof shapes;
+
+export const temporalClasses = Object.keys(shapes) as TemporalClass[];
 
 /** A time keeps its instant if the rules of its zone have changed since it was written. */
-export function readTemporal(name: (typeof temporalClasses)[number], text: string): { toJSON(): string } {
+export function readTemporal(name: TemporalClass, text: string): object {
   return name === "ZonedDateTime" ? Temporal[name].from(text, { offset: "use" }) : Temporal[name].from(text);
 }
 
-/** Returns the value of Temporal that has this JSON, or the JSON. The comparison keeps a time from being read as its date. */
+/** Returns the value of Temporal that has this JSON, or else the JSON. */
 export function asTemporal(json: unknown): unknown {
   if (typeof json !== "string") return json;
-  for (const name of temporalClasses) {
-    try {
-      const value = readTemporal(name, json);
-      if (value.toJSON() === json || (name === "Instant" && isIsoTime(json))) return value;
-    } catch {
-      // The text belongs to another class, or to none.
-    }
+  const name = temporalClasses.find((one) => shapes[one].test(json));
+  try {
+    return name ? readTemporal(name, json) : json;
+  } catch {
+    return json;
   }
-  return json;
 }
 
 /** Reports whether a text names an instant. Date would read other texts in the machine's zone, and take February 30 for a day in March. */
 export function isIsoTime(text: string): boolean {
-  try {
-    return (
-      /^[+-]?\d{4,6}-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:\d\d)$/.test(text) && Temporal.Instant.from(text).epochMilliseconds === Date.parse(text)
-    );
-  } catch {
-    return false;
-  }
+  return shapes.Instant.test(text) && asTemporal(text) !== text && !Number.isNaN(Date.parse(text));
 }

@@ -3,7 +3,6 @@
 import { AsyncResource } from "node:async_hooks";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
-import { isDeepStrictEqual } from "node:util";
 import { clearTimeout, setTimeout } from "../../clock.js";
 import { Attempt, type Task } from "../../engine/attempt.js";
 import { Progress } from "../../engine/progress.js";
@@ -17,6 +16,7 @@ import type { Queue } from "../../queue.js";
 import { Trace } from "../../trace.js";
 import { Codec } from "../../values/codec.js";
 import type { Stored } from "../../values/types.js";
+import { isSameValue } from "../../values/types.js";
 import { fatal } from "../../verdict.js";
 import { log } from "../../warnings.js";
 import {
@@ -111,7 +111,7 @@ function codecsOfWorker(setup: QueueSetup): Pick<Task, "payload" | "result" | "i
   };
   // A restart with the job's own data stores that payload again, so that the schema does not change it twice.
   const encode = async (value: unknown) => {
-    if (source && isDeepStrictEqual(value, await read(source))) return source;
+    if (source && isSameValue(value, await read(source))) return source;
     const { text, types } = await payload.encode(value);
     return (await ask({ type: "encode", text, types })) as Stored;
   };
