@@ -34,5 +34,7 @@ export function asTemporal(json: unknown): unknown {
 
 /** Reports whether a text names an instant. Date would read other texts in the machine's zone, and take February 30 for a day in March. */
 export function isIsoTime(text: string): boolean {
-  return shapes.Instant.test(text) && asTemporal(text) !== text && !Number.isNaN(Date.parse(text));
+  if (!shapes.Instant.test(text) || Number.isNaN(Date.parse(text))) return false;
+  const day = text.slice(0, text.indexOf("T"));
+  return new Date(day).toJSON().startsWith(day);
 }
