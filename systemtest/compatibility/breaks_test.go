@@ -210,7 +210,6 @@ var intendedBreaks = []intendedBreak{
 	{changelog: "Python refuses `time_limit=0`"},
 	{changelog: "A rollback of Django's `atomic` drops the `job.send`"},
 	{changelog: "Django's `enqueue` retries its task in the background"},
-	{changelog: "`job.compensates.value` keeps a step's decimals"},
 	{changelog: "a worker closes the connection after each job"},
 	{changelog: "Celery's `MessageGroupId` is the group of its task"},
 	{changelog: "A running Celery task counts towards `max_length`"},
