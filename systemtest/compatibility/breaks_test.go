@@ -214,7 +214,7 @@ var intendedBreaks = []intendedBreak{
 	{changelog: "Celery's `MessageGroupId` is the group of its task"},
 	{changelog: "A running Celery task counts towards `max_length`"},
 
-	{changelog: "so a `Date` no longer arrives as a string"},
+	{changelog: "so a `Date` or a `Temporal.Instant` no longer arrives as a string"},
 	{changelog: "TypeScript stores only the fields that a schema declares"},
 	{changelog: "TypeScript refuses `NaN`"},
 	{changelog: "the types of TypeScript's results and signals"},

@@ -3,8 +3,12 @@ package jsoncheck
 import "testing"
 
 type price struct {
-	*price
 	AmountCents int `json:"amount_cents"`
+}
+
+type Chain struct {
+	*Chain
+	price
 }
 
 func TestSpellingLooksIntoEmbeddedStructs(t *testing.T) {
@@ -26,6 +30,7 @@ func TestSpellingLooksIntoEmbeddedStructs(t *testing.T) {
 		isWrong bool
 	}{
 		{new(byGo), `{"amountCents":1}`, true},
+		{new(Chain), `{"amountCents":1}`, true},
 		{new(byTag), `{"amountCents":1}`, true},
 		{new(byTag), `{"amount_cents":1,"_rest":2}`, false},
 		{new(named), `{"amountCents":1}`, false},
