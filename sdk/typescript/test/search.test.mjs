@@ -97,7 +97,10 @@ test("a search shows only what its caller may read, whatever the names of the qu
   for (const name of ["__proto__", "constructor", "secret"]) await (await admin.queue(name).create()).send(name);
   const reader = newClient(await keyFor("receive __proto__", "receive constructor"));
   t.expect(await dataOf(reader.jobs())).toEqual(["__proto__", "constructor"]);
-  t.expect(JSON.stringify((await reader.count()).queues)).toBe('{"__proto__":{"ready":1},"constructor":{"ready":1}}');
+  t.expect(Object.entries((await reader.count()).queues).sort()).toEqual([
+    ["__proto__", { ready: 1 }],
+    ["constructor", { ready: 1 }],
+  ]);
   const sender = newClient(await keyFor("send *"));
   t.expect((await failure(sender.jobs().next())).code).toBe("forbidden");
 });
