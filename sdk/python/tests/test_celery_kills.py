@@ -29,6 +29,11 @@ def finish(node, prefix):
     return dead_ids(node, queue)
 
 
+def describe_dead(node, prefix):
+    """Returns the dead letters with their failures, which say when and at which worker each has lost its lease."""
+    return json.dumps(action(node, f"{prefix}.celery", Action="PeekMessage", Filter={"State": "dead"}, MaxNumberOfMessages=100), indent=1)
+
+
 @pytest.mark.parametrize(
     ("prefix", "flags"), [("prefork", ()), ("threads", ("--pool", "threads")), ("recycled", ("--max-tasks-per-child", "10"))]
 )
@@ -43,7 +48,7 @@ def test_each_kill_costs_at_most_one_dead_letter_for_each_slot(node, tmp_path, m
             with worker(node, prefix, *SLOTS, *flags):
                 eventually(lambda before=before: len(runs(path)) >= before + 60)
             dead, earlier = finish(node, prefix), dead
-            assert len(dead - earlier) <= 2
+            assert len(dead - earlier) <= 2, describe_dead(node, prefix)
         assert dead  # a kill has hit a running task
         counts = Counter(map(int, runs(path)))
         assert max(counts.values()) == 1
