@@ -36,6 +36,7 @@ def worker(node, prefix, *flags, **env):
 
 @pytest.fixture(scope="module")
 def node(fastqueue_node):
+    fastqueue_node.reset()  # An earlier file can have left tasks in queues with the same names.
     with pytest.MonkeyPatch.context() as patch:
         for name, value in fastqueue_node.env.items():
             patch.setenv(name, value)
