@@ -47,4 +47,6 @@ exec 9<&-
 .venv/bin/mypy
 go -C ../.. run -exec 'cp -f' ./cmd/fastqueue "$PWD/.venv/bin/fastqueue" # unlike "go build", this caches the linked program
 # The tests mostly wait. Each process has its own node, and runs whole files, which share fixtures.
-PATH=$PWD/.venv/bin:$PATH pytest --quiet --numprocesses 3 --dist loadfile
+# A test that hangs prints the stacks of its threads, and ends the run.
+PATH=$PWD/.venv/bin:$PATH pytest --quiet --numprocesses 3 --dist loadfile --max-worker-restart 0 \
+  --override-ini faulthandler_timeout=300 --override-ini faulthandler_exit_on_timeout=true

@@ -21,9 +21,14 @@ from test_celery_short_tasks import SLOTS, dead_ids, runs, wait_for_renewal, war
 def finish(node, prefix):
     """Runs the remaining tasks, and returns the IDs of the dead letters."""
     queue = node.client().queue(f"{prefix}.celery")
+
+    def remaining():
+        details = queue.details()
+        return details["message_count"] - details["dead"]
+
     with worker(node, prefix, *SLOTS) as process:
-        while (details := queue.details())["message_count"] > details["dead"]:
-            eventually(lambda details=details: queue.details() != details)
+        while before := remaining():
+            eventually(lambda before=before: remaining() < before)
         process.terminate()
         process.wait(PATIENCE)
     return dead_ids(node, queue)

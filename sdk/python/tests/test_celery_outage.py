@@ -128,7 +128,9 @@ def test_events_resume_with_the_first_task_after_an_outage(node, tmp_path):
         events = app.events.Receiver(connection, handlers={"*": seen.append}).consume(timeout=PATIENCE, wakeup=True)
 
         def await_heartbeat(tasks):
+            deadline = time.monotonic() + PATIENCE
             while not any(event.get("processed") == tasks for event in seen):
+                assert time.monotonic() < deadline
                 next(events)
 
         app.tasks["now"].delay()
