@@ -217,8 +217,10 @@ from fastqueue import Client
 
 def child(started):
     started.set()
-    for _ in range(10_000):  # Python handles a signal that comes just before a sleep only after it
+    for _ in range(10_000):
         time.sleep(0.1)
+        # After a fork in a thread, Python 3.15.1 misses a signal that interrupts no system call. This call looks for such signals.
+        signal.pthread_sigmask(signal.SIG_BLOCK, [])
 
 def handle(job):
     started = multiprocessing.Event()
