@@ -73,3 +73,9 @@ test.for([
 ])("a schema reads a %s as Python or Java writes it: %s", ([name, text], { expect }) => {
   expect(String(payloads(z.instanceof(Temporal[name])).decode(JSON.stringify(text)))).toBe(String(Temporal[name].from(text)));
 });
+
+test("a time keeps its instant if the offset of its zone has seconds", ({ expect }) => {
+  const time = Temporal.ZonedDateTime.from("1970-01-01T12:00[Africa/Monrovia]");
+  const { text, types } = payloads().encode(time);
+  expect(payloads().decode(text, types).epochMilliseconds).toBe(time.epochMilliseconds);
+});

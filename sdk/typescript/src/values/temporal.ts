@@ -18,7 +18,12 @@ export const temporalClasses = Object.keys(shapes) as TemporalClass[];
 
 /** A time keeps its instant if the rules of its zone have changed since it was written. */
 export function readTemporal(name: TemporalClass, text: string): object {
-  return name === "ZonedDateTime" ? Temporal[name].from(text, { offset: "use" }) : Temporal[name].from(text);
+  if (name !== "ZonedDateTime") return Temporal[name].from(text);
+  try {
+    return Temporal[name].from(text); // The text has no seconds of an old offset, so only the zone knows them.
+  } catch {
+    return Temporal[name].from(text, { offset: "use" });
+  }
 }
 
 /** Returns the value of Temporal that has this JSON, or else the JSON. */
