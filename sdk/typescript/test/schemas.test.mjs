@@ -25,6 +25,22 @@ class Wrapped {
   }
 }
 
+class Money {
+  #currency;
+
+  constructor(currency) {
+    this.#currency = currency;
+  }
+
+  get currency() {
+    return this.#currency;
+  }
+}
+
+const Priced = z.object({ price: z.number(), currency: z.string().default("USD") });
+const Expiring = z.object({ id: z.number(), until: z.number().optional() });
+const Email = User.transform(({ email }) => email);
+
 function dropHashInPlace(user) {
   delete user.passwordHash;
   return user;
@@ -64,6 +80,19 @@ test.for([
   [z.custom((user) => user.email).transform((user) => new Wrapped(user)), account, account],
   [z.object({ user: z.unknown().transform((user) => new Wrapped(user)) }), { user: account, token: "t" }, { user: account }],
   [z.string().trim(), " a", " a"],
+  [
+    Priced.transform(({ currency }) => ({ price: new Money(currency) })),
+    { price: 5, currency: "JPY", token: "t" },
+    { price: 5, currency: "JPY" },
+  ],
+  [
+    z.object({ token: z.string().optional() }).transform(({ token }) => ({ headers: new Headers(token && { token }) })),
+    { token: "t", other: 1 },
+    { token: "t" },
+  ],
+  [Expiring.transform(({ id, until }) => ({ id, isOver: until < Date.now() })), { id: 1, until: 1e15, token: "t" }, { id: 1, until: 1e15 }],
+  [z.map(z.string(), Email), new Map([["k", account]]), [["k", { email: "a" }]]],
+  [z.set(Email), new Set([account]), [{ email: "a" }]],
 ])("a payload has the fields that its schema reads: %#", async ([schema, data, body], { expect }) => {
   expect(await bodyFor(schema, data)).toEqual(body);
 });

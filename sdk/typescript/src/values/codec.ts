@@ -1,7 +1,7 @@
 import { checkText } from "../check.js";
 import { hasCode, invalid } from "../errors.js";
 import { fatal } from "../verdict.js";
-import { choicesFor, compareFields } from "./declared-fields.js";
+import { choicesFor, compareFields, withFieldsOf } from "./declared-fields.js";
 import { changedNumbers, guardNumbers } from "./json.js";
 import { hasOwnInstance, ReadFields } from "./read-fields.js";
 import { Revival } from "./revival.js";
@@ -76,24 +76,27 @@ export class Codec {
     const drops = !this.#traits.isPartial;
     const fields = compareFields(input, output, drops);
     if (fields === "same") return undefined;
-    return after(this.#firstWith(output, fields === "other" ? choicesFor(input, output, drops) : []), (better) => {
-      if (better || !drops) return better;
-      return after(hasOwnInstance(output) ? input : this.#readPartOf(stored), (used) => {
-        const whole = choicesFor(input, output, false);
-        return this.#firstWith(output, [...choicesFor(used, output, true), ...choicesFor(used, output, false), used, ...whole]);
+    if (fields === "more") return this.#firstWith(output, choicesFor(input, output));
+    // Any other value of the output can depend on a field that the output lacks, even if no comparison shows that today.
+    const fewer = withFieldsOf(output, input);
+    return after(this.#firstWith(output, isSameValue(fewer, output) ? [fewer] : []), (better) => {
+      if (better) return better;
+      return after(this.#readFieldsOf(stored), (read) => {
+        const used = hasOwnInstance(output) ? withFieldsOf(output, read.input, (object, name) => read.has(object, name)) : read.used;
+        return this.#firstWith(output, [...choicesFor(used, output), used, ...choicesFor(input, output)]);
       });
     });
   }
 
   /** A schema can fail on the watching proxies, as structuredClone does. What it has read until then is still worth a try. */
-  #readPartOf(stored: Stored): Maybe<unknown> {
+  #readFieldsOf(stored: Stored): Maybe<ReadFields> {
     const read = new ReadFields(this.#inputIn(stored));
-    const used = () => read.used;
+    const done = () => read;
     try {
       const validated = this.#validate(read.watched);
-      return validated instanceof Promise ? validated.then(used, used) : used();
+      return validated instanceof Promise ? validated.then(done, done) : read;
     } catch {
-      return used();
+      return read;
     }
   }
 

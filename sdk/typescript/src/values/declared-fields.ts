@@ -6,12 +6,12 @@ import { inspect } from "node:util";
 type Fields = Record<string, unknown>;
 
 interface Rules {
-  /** Fields that the output lacks are left out. */
-  drops: boolean;
+  /** Selects the fields to keep although the output lacks them. */
+  keeps: (object: object, name: string) => boolean;
   /** Selects the fields of the output to add. */
   fills: (value: unknown) => boolean;
-  /** The merge sets this if it cannot follow a part of the input into the output. */
-  isReshaped?: boolean;
+  /** The merge sets this if the output lacks a field, or if it cannot follow a part of the input into the output. */
+  mayLackFields?: boolean;
 }
 
 export function isObject(value: unknown): value is Fields {
@@ -23,20 +23,28 @@ const hasFields = (value: unknown): boolean => isObject(value) || (Array.isArray
 /** Two runs of a schema can read the same time from the clock, so they cannot prove that such a default is constant. */
 const mayBeTime = (value: unknown) => /\d{10}|\d{4}-\d\d-\d\d|Temporal\./.test(inspect(value, { depth: 8 }));
 
+const all = () => true;
+const none = () => false;
+
 /**
- * Returns what could be stored instead of the input, best first: without undeclared fields, and with the defaults that
- * another run would not repeat. A transform can look like either, so the caller must check that a choice gives the same output.
+ * Returns what could be stored instead of the input, best first: with the defaults that another run would not repeat.
+ * A transform can look like a default, so the caller must check that a choice gives the same output.
  */
-export function choicesFor(input: unknown, output: unknown, drops: boolean): unknown[] {
-  return [mayBeTime, () => true].map((fills) => merge(input, output, { drops, fills }));
+export function choicesFor(input: unknown, output: unknown): unknown[] {
+  return [mayBeTime, all].map((fills) => merge(input, output, { keeps: all, fills }));
 }
 
-/** Reports whether the output has the fields of the input, has other ones, or has turned an object or a list into something else. */
-export function compareFields(input: unknown, output: unknown, drops: boolean): "same" | "other" | "reshaped" {
-  const rules: Rules = { drops, fills: () => true };
+/** Returns the input without the fields that the output lacks. */
+export function withFieldsOf(output: unknown, input: unknown, keeps: Rules["keeps"] = none): unknown {
+  return merge(input, output, { keeps, fills: none });
+}
+
+/** Reports whether the output has the fields of the input, or only adds some. Without `drops`, missing fields do not count. */
+export function compareFields(input: unknown, output: unknown, drops: boolean): "same" | "more" | "other" {
+  const rules: Rules = { keeps: all, fills: all };
   const merged = merge(input, output, rules);
-  if (drops && rules.isReshaped) return "reshaped";
-  return merged === input ? "same" : "other";
+  if (drops && rules.mayLackFields) return "other";
+  return merged === input ? "same" : "more";
 }
 
 /** Copies only the parts that change. */
@@ -44,7 +52,7 @@ function merge(input: unknown, output: unknown, rules: Rules): unknown {
   if (input === output || typeof input !== "object") return input;
   if (Array.isArray(input) && Array.isArray(output)) {
     let items = input;
-    rules.isReshaped ||= input.length !== output.length && hasFields(input);
+    rules.mayLackFields ||= input.length !== output.length && hasFields(input);
     for (let i = 0; i < input.length; i++) {
       const item = merge(input[i], output[i], rules);
       if (item === input[i]) continue;
@@ -54,7 +62,7 @@ function merge(input: unknown, output: unknown, rules: Rules): unknown {
     return items;
   }
   if (isObject(input) && isObject(output)) return mergeFields(input, output, rules);
-  rules.isReshaped ||= hasFields(input);
+  rules.mayLackFields ||= hasFields(input);
   if (!(input instanceof Map && output instanceof Map) && !(input instanceof Set && output instanceof Set)) return input;
   const members = [...input];
   const merged = merge(members, [...output], rules);
@@ -68,11 +76,13 @@ function mergeFields(input: Fields, output: Fields, rules: Rules): Fields {
     const given = input[name];
     const read = output[name];
     const isKept = given === read || Object.hasOwn(output, name);
-    const field = isKept ? merge(given, read, rules) : rules.drops ? undefined : given;
+    const field = isKept ? merge(given, read, rules) : rules.keeps(input, name) ? given : undefined;
     if (isKept) count++;
+    else rules.mayLackFields = true;
     if (field === given) continue;
     copy ??= { ...input };
-    copy[name] = field;
+    if (isKept) copy[name] = field;
+    else delete copy[name];
   }
   if (Object.keys(output).length === count) return copy ?? input;
   const added = Object.entries(output).filter(([name, value]) => !Object.hasOwn(input, name) && rules.fills(value));

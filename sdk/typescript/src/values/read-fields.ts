@@ -3,24 +3,30 @@
 import { isObject } from "./declared-fields.js";
 
 export class ReadFields {
-  readonly #input: unknown;
+  readonly input: unknown;
   readonly #names = new Map<object, Set<string>>();
 
   constructor(input: unknown) {
-    this.#input = input;
+    this.input = input;
   }
 
   /** Give this to the schema. */
   get watched(): unknown {
-    return this.#watch(this.#input);
+    return this.#watch(this.input);
   }
 
   /** The input without the fields that the schema has not read. An object that it has only passed on stays whole. */
   get used(): unknown {
-    return this.#prune(this.#input);
+    return this.#prune(this.input);
+  }
+
+  has(object: object, name: string): boolean {
+    return this.#names.get(object)?.has(name) ?? false;
   }
 
   #watch(part: unknown): unknown {
+    if (part instanceof Map) return new Map([...part].map(([key, value]) => [key, this.#watch(value)]));
+    if (part instanceof Set) return new Set([...part].map((item) => this.#watch(item)));
     if (!isObject(part) && !Array.isArray(part)) return part;
     return new Proxy(part, {
       get: (target, name) => {
@@ -33,6 +39,8 @@ export class ReadFields {
 
   #prune(part: unknown): unknown {
     if (Array.isArray(part)) return part.map((item) => this.#prune(item));
+    if (part instanceof Map) return new Map([...part].map(([key, value]) => [key, this.#prune(value)]));
+    if (part instanceof Set) return new Set([...part].map((item) => this.#prune(item)));
     const names = isObject(part) && this.#names.get(part);
     if (!names) return part;
     const used = Object.entries(part).filter(([name]) => names.has(name));
