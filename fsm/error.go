@@ -91,6 +91,7 @@ const (
 	CodeKeyHasNewerJob     = "key_taken.rerun"
 	CodeKeyHasRival        = "key_taken.retry"
 	CodeKeyHasTwoJobs      = "key_taken.signal" // holder is the replacement, and queue the ID of the older job
+	CodeKeyIsShared        = "key_taken.follow_up"
 	CodeKeyIsReserved      = "key_taken.compensation"
 	CodeNotStoppable       = "invalid.stoppable" // its receive has not said that the worker knows stops
 	CodeRestartOfLetter    = "invalid_step.restart"

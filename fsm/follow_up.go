@@ -93,11 +93,15 @@ func (s *state) replace(by *caller, q *queue, c *fsmpb.DeleteMessage) *fsmpb.Res
 	} else if outcome != nil {
 		return &fsmpb.Result{Error: outcome}
 	}
+	freedKey, err := s.freedWithFollowUps(q, &m, c.Receipts[0])
+	if err != nil {
+		return &fsmpb.Result{Error: err}
+	}
 	if slices.ContainsFunc(c.Send, func(f *fsmpb.QueuedMessage) bool { return f.Message.GetIfExists() == fsmpb.IfExists_ONCE }) {
 		s.ending = s.ownKey(q, &m)
 	}
 	s.continueSender(q, &m, c.Send, true)
-	room := &followUpRoom{from: q, ending: m.number, freed: q.freedByEnd(&m), overflow: c.Overflow}
+	room := &followUpRoom{from: q, ending: m.number, freed: q.freedByEnd(&m), freedKey: freedKey, overflow: c.Overflow}
 	if i, err := s.checkFollowUps(by, &m, c.Send, room); err != nil {
 		if !isID(receipt) {
 			s.noteBlocked(q, m.number, c.Send[i].Queue, err)
@@ -113,6 +117,7 @@ func (s *state) replace(by *caller, q *queue, c *fsmpb.DeleteMessage) *fsmpb.Res
 	unread := s.unreadNames(q, &m, receipt, c.UnreadSignals)
 	if isID(receipt) {
 		s.cancel(q, &m, nil, resultOf(c, 0))
+		s.endWindowOf(freedKey)
 	} else {
 		s.finish(q, &m, done, resultOf(c, 0))
 	}
@@ -181,9 +186,10 @@ func (s *state) checkFollowUps(by *caller, m *message, jobs []*fsmpb.QueuedMessa
 type followUpRoom struct {
 	from     *queue
 	sender   *message
-	ending   uint64    // the number of that job if it ends; 0: it stays
-	kept     *workflow // the signals of that job if it stays
-	freed    int64     // bytes of that job that no follow-up job has used yet
+	ending   uint64     // the number of that job if it ends; 0: it stays
+	kept     *workflow  // the signals of that job if it stays
+	freed    int64      // bytes of that job that no follow-up job has used yet
+	freedKey keyInQueue // its window ends with that job
 	overflow bool
 	added    map[*queue]uint64
 	keys     map[keyInQueue]bool // of the new jobs
@@ -302,7 +308,7 @@ func (s *state) followUpExists(by *caller, q *queue, n *fsmpb.NewMessage, parent
 		exists = s.earlierRun(q, n, key, room.ending) != 0
 	case n.IfExists == byWindow:
 		k := s.takenKey(q, one.text)
-		exists = k.number != 0 && (k.number != room.ending || k.until != 0 && !parent.hasSteps())
+		exists = k.number != 0 && one != room.freedKey && (k.number != room.ending || k.until != 0 && !parent.hasSteps())
 	default:
 		older := s.olderJob(q, n, one.text, room.ending)
 		exists, err = older != nil, irreplaceable(q, older, n)

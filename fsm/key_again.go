@@ -31,10 +31,40 @@ func (s *state) cancelByKey(q *queue, m *message, text, result string, how *fsmp
 			s.countEnd(q, &other, &q.activity.Deleted)
 		}
 	}
-	if k := s.takenKey(q, text); k.until != 0 && !m.once { // see freesOnceKey
-		s.endWindow(q, k.moment(), text)
-	}
+	s.endWindowOf(s.freedByCancel(q, m, text))
 	return noError
+}
+
+// freedByCancel returns the key whose window ends if m is cancelled by that key, or the zero value.
+func (s *state) freedByCancel(q *queue, m *message, text string) keyInQueue {
+	if s.takenKey(q, text).until == 0 || m.once { // see freesOnceKey
+		return keyInQueue{}
+	}
+	return keyInQueue{q, text}
+}
+
+func (s *state) endWindowOf(key keyInQueue) {
+	if key.queue == nil {
+		return
+	}
+	if k := s.takenKey(key.queue, key.text); k.until != 0 {
+		s.endWindow(key.queue, k.moment(), key.text)
+	}
+}
+
+// freedWithFollowUps is freedByCancel for a delete with follow-up jobs. Those belong to one job, so
+// a key must not name another open one.
+func (s *state) freedWithFollowUps(q *queue, m *message, given *fsmpb.Receipt) (keyInQueue, *fsmpb.Error) {
+	if !isKey(given) || !s.hasLevel(keysLevel) {
+		return keyInQueue{}, nil
+	}
+	text := keyText(q.rec.Settings, given.Group, given.Key)
+	for number := range s.jobsWithKey(q, indexEntry{text: text}) {
+		if other, _ := s.find(q, number); number != m.number && !other.hasDied() {
+			return keyInQueue{}, &fsmpb.Error{Code: CodeKeyIsShared, Holder: number}
+		}
+	}
+	return s.freedByCancel(q, m, text), nil
 }
 
 // continueSender lets a job's only follow-up job in its own queue take over its key, if that job is

@@ -28,6 +28,16 @@ func (m *model) deleteAndSend(by *modelCaller, q *modelQueue, c *fsmpb.DeleteMes
 			result := &fsmpb.DeleteResult{Errors: []*fsmpb.Error{{}}, Warnings: m.takeWarnings()}
 			return &fsmpb.Result{Value: &fsmpb.Result_Delete{Delete: result}}, true
 		}
+		m.cancelledKey = ""
+		if r := c.Receipts[0]; r.Key != "" && m.level >= keysLevel {
+			text := q.inGroup(r.Group, r.Key)
+			if slices.ContainsFunc(q.messages, func(o *modelMessage) bool { return o != x && o.name == text && !o.hasDied() }) {
+				return coded(CodeKeyTaken), false
+			}
+			if !x.once && slices.ContainsFunc(q.keys, func(k *modelKey) bool { return k.text == text && k.untilMS != 0 }) {
+				m.cancelledKey = text
+			}
+		}
 		m.continueSender(q, x, c.Send, true)
 		m.endingIn = m.home(q, x)
 		m.endingKey = m.endingIn.inGroup(x.group, x.key)
@@ -51,6 +61,9 @@ func (m *model) deleteAndSend(by *modelCaller, q *modelQueue, c *fsmpb.DeleteMes
 		if c.Receipts[0].Delivery == 0 {
 			unread = nil
 			m.cancel(q, x, nil, strings.Join(c.Results, ""))
+			if m.cancelledKey != "" && q.takenBy(m, m.cancelledKey) != 0 {
+				m.freeKeys(q, func(k *modelKey) bool { return k.text == m.cancelledKey && k.untilMS != 0 })
+			}
 		} else {
 			m.finish(q, x, "done", strings.Join(c.Results, ""))
 		}
@@ -192,7 +205,8 @@ func (m *model) cannotSend(by *modelCaller, q *modelQueue, x, ending *modelMessa
 			return i, &fsmpb.Error{Code: CodeKeyTaken}
 		}
 		first, older := m.existing(to, f.Message, ending)
-		if first == x.number && x.hasSteps() && ending != nil && asked == byWindow {
+		isFreed := first == x.number && x.hasSteps() || to == q && key == m.cancelledKey
+		if isFreed && ending != nil && asked == byWindow {
 			first = 0
 		}
 		isSecond := key != "" && keys[name]

@@ -56,6 +56,8 @@ type model struct {
 	sendingIn *modelQueue // the queue of the job whose follow-up jobs are being sent
 	endingKey string      // the key of this job
 
+	cancelledKey string // the key whose window a delete with follow-up jobs ends
+
 	clients  map[clientName]*modelClient
 	decided  map[modelOperation]bool // operations that have ever had a result in a session
 	unmerged []unmerged              // commands of the current entry, each merged one after those of its operations

@@ -286,6 +286,8 @@ var Explanations = map[string]explanation{
 		"and is open, done, or dead with a newer payload. Delete the job that you tried to retry, or use force if its work must run, too."},
 	fsm.CodeKeyHasTwoJobs: {http.StatusConflict, "The signal was not sent, because its key names the running job {others} and its " +
 		"replacement {name}, and either could get it. Signal one of them by its ID, or try again when the running job waits or has ended."},
+	fsm.CodeKeyIsShared: {http.StatusConflict, "Nothing was deleted or sent, because the open job {name} has the same MessageDeduplicationId. " +
+		"With Send, name one job by its MessageId."},
 	fsm.CodeKeyIsReserved: {http.StatusConflict, "The job was not rerun, because its compensations have not finished. Try again after them."},
 
 	fsm.CodeIsLimiter: {http.StatusBadRequest, "{name} is a limiter, so it neither takes nor delivers messages. " +
