@@ -85,6 +85,26 @@ def test_fork_cannot_send_or_save(queue: Queue[Any, Any], start: Start, call: st
     assert "only in the process of the handler" in worker.communicate(timeout=PATIENCE)[1]
 
 
+TERMINATES = """
+def handle(job):
+    if not (pid := os.fork()):
+        os._exit(0)
+    return [os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]), list(signal.pthread_sigmask(signal.SIG_BLOCK, []))]
+"""
+# The hook is older than those of the library, so the signal comes before they have run.
+EARLY_SIGNAL = "import os, signal\nos.register_at_fork(after_in_child=lambda: os.kill(os.getpid(), signal.SIGTERM))"
+
+
+@pytest.mark.parametrize("options", ["concurrency=1", "processes=1"])
+def test_fork_can_be_terminated_from_its_start(
+    queue: Queue[Any, Any], start: Start, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, options: str
+) -> None:
+    (tmp_path / "sitecustomize.py").write_text(EARLY_SIGNAL)
+    monkeypatch.setenv("PYTHONPATH", str(tmp_path), prepend=os.pathsep)
+    start(TERMINATES, options)
+    assert queue.send(1).result(PATIENCE) == [-signal.SIGTERM, []]
+
+
 def test_send_after_the_return_raises() -> None:
     jobs: list[Job[int]] = []
     testing.run(jobs.append, 1)

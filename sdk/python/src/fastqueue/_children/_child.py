@@ -32,6 +32,7 @@ from .._databases._sessions import watch_sessions
 from .._engine._handler import Handling
 from .._engine._lifespans import Lifespans
 from .._engine._runners import _await
+from .._engine._signals import STOPS, remove_in_forks
 from .._forks import flush_output
 from .._job import Job
 from .._log_context import add_job_to_logs
@@ -42,7 +43,6 @@ from . import _program
 from ._channel import Receiver, Sender
 
 _PROGRESS_PAUSE = 0.2  # seconds between two reports
-_STOPS = (signal.SIGTERM, signal.SIGINT)
 _PLAIN = (str, int, float, bool, type(None))
 _WHERE = 'Define handlers, middleware and types at the top level of a file, outside if __name__ == "__main__"'
 
@@ -264,18 +264,18 @@ def _ignore(*_: object) -> None:
 
 
 def _ignore_stops() -> None:
-    for number in _STOPS:
+    for number in STOPS:
         signal.signal(number, _ignore)
 
 
 def main() -> None:
     def restore() -> None:
-        for number in _STOPS:
+        for number in STOPS:
             if signal.getsignal(number) is _ignore:
                 signal.signal(number, signal.SIG_DFL)
 
     _ignore_stops()
-    os.register_at_fork(after_in_child=restore)
+    remove_in_forks(_ignore, restore)
     if isinstance(sys.stdout, io.TextIOWrapper):
         sys.stdout.reconfigure(line_buffering=True)  # a kill would lose the buffer
     _Child(*map(int, sys.argv[1:4])).serve()

@@ -11,6 +11,7 @@ from typing import Any
 
 from .. import _clock as time
 
+STOPS = (signal.SIGTERM, signal.SIGINT)
 ONE_STOP = 0.3  # seconds within which two signals are one, as when a wrapper passes on what its process group got
 _NEAR = 1  # seconds around the signal in which the error of a job uses no attempt
 
@@ -79,7 +80,7 @@ def stop_signals(listener: Listener, *, is_guest: bool) -> Iterator[None]:
         return
     _listeners[listener] = is_guest
     if not _previous:
-        for number in (signal.SIGTERM, signal.SIGINT):
+        for number in STOPS:
             _previous[number] = signal.signal(number, _handle)
     try:
         yield
@@ -94,5 +95,23 @@ def stop_signals(listener: Listener, *, is_guest: bool) -> Iterator[None]:
             handler()
 
 
-if hasattr(os, "register_at_fork"):
-    os.register_at_fork(after_in_child=_restore)  # the child processes of a job must be able to be terminated
+def remove_in_forks(handler: object, remove: Callable[[], None]) -> None:
+    """Calls remove in each fork, so that a job can terminate the processes that it starts.
+
+    The signals of the handler are blocked until then, because it would swallow one that follows the fork immediately.
+    """
+    forking = threading.local()
+
+    def block() -> None:
+        forking.blocked = {number for number in STOPS if signal.getsignal(number) is handler} - signal.pthread_sigmask(signal.SIG_BLOCK, ())
+        signal.pthread_sigmask(signal.SIG_BLOCK, forking.blocked)
+
+    def unblock() -> None:
+        signal.pthread_sigmask(signal.SIG_UNBLOCK, vars(forking).pop("blocked", ()))
+
+    if hasattr(os, "register_at_fork"):
+        os.register_at_fork(after_in_child=remove)
+        os.register_at_fork(before=block, after_in_parent=unblock, after_in_child=unblock)
+
+
+remove_in_forks(_handle, _restore)
