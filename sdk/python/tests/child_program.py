@@ -16,6 +16,7 @@ from dataclasses import dataclass
 from opentelemetry import trace
 
 from fastqueue import Client, GiveUp, RetryAfter
+from fastqueue._engine._slots import Slots
 
 
 @dataclass
@@ -82,9 +83,11 @@ def handle(job):
             time.sleep(100)
         case "hold the GIL":
             start_family()
+            job.progress("begun")
             ctypes.PyDLL(None).sleep(100)
         case "sleep":
             print("sleeping")
+            job.progress("begun")
             try:
                 job.sleep(float(job.data.argument))
             finally:
@@ -92,6 +95,15 @@ def handle(job):
     return os.getpid()
 
 
+def end_jobs_only_after_progress():
+    """On a busy machine, a short time limit could kill a child before it has printed what the test waits for."""
+    end = Slots._end
+    Slots._end = lambda slots, lease, *rest: lease.job._progress and end(slots, lease, *rest)
+
+
 if __name__ == "__main__":
+    options = json.loads(sys.argv[1])
+    if options.pop("waits_for_progress", False):
+        end_jobs_only_after_progress()
     logging.basicConfig(level=logging.INFO, format="log of %(name)s: %(message)s")
-    queue.work(handle, middleware=[remember], **json.loads(sys.argv[1]))
+    queue.work(handle, middleware=[remember], **options)

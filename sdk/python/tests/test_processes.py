@@ -101,7 +101,7 @@ def test_last_attempt_is_not_lost_with_a_child_that_dies_before_it_begins(queue,
 
 
 def test_time_limit_kills_the_family_before_the_attempt_ends(queue, work):
-    worker = work(time_limit=0.1)
+    worker = work(time_limit=0.1, waits_for_progress=True)
     hung, polite = queue.send_many([{"action": "hold the GIL"}, {"action": "sleep", "argument": "100"}])
     family = worker.stdout.readline().split()
     assert reason_of(hung) == "time_limit: the job has reached its time limit, and its process was killed"
