@@ -3,6 +3,7 @@ import re
 import signal
 import subprocess
 import sys
+from contextlib import contextmanager
 from pathlib import Path
 
 from conftest import PATIENCE
@@ -15,8 +16,13 @@ def test_programs_with_a_client(fastqueue_client, tmp_path, monkeypatch):
     for code, name, _ in programs:
         (tmp_path / name).write_text(code)
 
+    @contextmanager
     def start(*arguments):
-        return subprocess.Popen([sys.executable, *arguments], cwd=tmp_path, env=os.environ, stdout=subprocess.PIPE, text=True)
+        with subprocess.Popen([sys.executable, *arguments], cwd=tmp_path, env=os.environ, stdout=subprocess.PIPE, text=True) as program:
+            try:
+                yield program
+            finally:
+                program.kill()
 
     def run(*arguments):
         with start(*arguments) as program:
@@ -30,10 +36,7 @@ def test_programs_with_a_client(fastqueue_client, tmp_path, monkeypatch):
     run("-m", "pytest", "test_jobs.py")
     for name, sender in senders.items():  # one at a time, so that each must run the jobs
         with start(name) as worker:
-            try:
-                assert run(sender) == outputs[sender], name
-                worker.send_signal(signal.SIGTERM)
-                worker.communicate(timeout=PATIENCE)
-            finally:
-                worker.kill()
+            assert run(sender) == outputs[sender], name
+            worker.send_signal(signal.SIGTERM)
+            worker.communicate(timeout=PATIENCE)
         assert worker.returncode == 0, name

@@ -4,6 +4,7 @@ import os
 import subprocess
 import sys
 import threading
+from contextlib import ExitStack
 
 import pytest
 from conftest import PATIENCE
@@ -39,7 +40,8 @@ def run(request):
 def test_connection_ends_with_the_worker_although_its_child_lives(scripted):  # noqa: F811
     queue, connection = scripted
     command = [sys.executable, "-c", FORKS, queue._api.settings.addresses[0].url]
-    with subprocess.Popen(command, stdin=subprocess.PIPE):
+    with subprocess.Popen(command, stdin=subprocess.PIPE) as worker, ExitStack() as stack:
+        stack.callback(worker.kill)
         node = connection()
         node.push(node.hears("Subscribe"), "forks")
         with pytest.raises(ConnectionClosed) as closed:
