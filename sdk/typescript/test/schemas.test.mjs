@@ -39,6 +39,7 @@ class Money {
 
 const Priced = z.object({ price: z.number(), currency: z.string().default("USD") });
 const Expiring = z.object({ id: z.number(), until: z.number().optional() });
+const Localized = User.extend({ language: z.string().default("en") });
 const Email = User.transform(({ email }) => email);
 
 function dropHashInPlace(user) {
@@ -59,7 +60,7 @@ test.for([
   [z.object({ users: z.array(User), n: cents }), { users: [account], n: 1, token: "t" }, { users: [{ email: "a" }], n: 1 }],
   [z.map(z.number(), User), new Map([[1, account]]), [[1, { email: "a" }]]],
   [User.refine(async () => true), account, { email: "a" }],
-  [User.extend({ language: z.string().default("en") }), account, { email: "a" }],
+  [Localized, account, { email: "a" }],
   [z.preprocess(dropHashInPlace, User.loose()), account, { email: "a" }],
   [z.preprocess(dropHashInPlace, User.loose()), { ...account, id: 1n }, { email: "a", id: "1" }],
   [User.loose(), account, account],
@@ -93,6 +94,14 @@ test.for([
   [Expiring.transform(({ id, until }) => ({ id, isOver: until < Date.now() })), { id: 1, until: 1e15, token: "t" }, { id: 1, until: 1e15 }],
   [z.map(z.string(), Email), new Map([["k", account]]), [["k", { email: "a" }]]],
   [z.set(Email), new Set([account]), [{ email: "a" }]],
+  [z.map(Email, z.number()), new Map([[account, 1]]), [[{ email: "a" }, 1]]],
+  [Expiring.transform(({ id, until }) => ({ id: until < Date.now() ? 0 : id })), { id: 1, until: 1e15 }, { id: 1, until: 1e15 }],
+  [z.union([z.looseObject({ other: z.string() }), Localized]), account, { email: "a" }],
+  [User.loose().pipe(Localized), account, { email: "a" }],
+  [z.preprocess((user) => ({ ...user }), Localized), account, { email: "a" }],
+  [z.object({ user: z.object({}), n: cents }), { user: account, n: 1 }, { user: {}, n: 1 }],
+  [z.any().transform((user) => ("nick" in user ? user.nick : "anonymous")), account, {}],
+  [z.any().transform((user) => ({ wrapped: new Wrapped(user) })), account, account],
 ])("a payload has the fields that its schema reads: %#", async ([schema, data, body], { expect }) => {
   expect(await bodyFor(schema, data)).toEqual(body);
 });

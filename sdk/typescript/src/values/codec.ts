@@ -77,14 +77,13 @@ export class Codec {
     const fields = compareFields(input, output, drops);
     if (fields === "same") return undefined;
     if (fields === "more") return this.#firstWith(output, choicesFor(input, output));
-    // Any other value of the output can depend on a field that the output lacks, even if no comparison shows that today.
-    const fewer = withFieldsOf(output, input);
-    return after(this.#firstWith(output, isSameValue(fewer, output) ? [fewer] : []), (better) => {
-      if (better) return better;
-      return after(this.#readFieldsOf(stored), (read) => {
-        const used = hasOwnInstance(output) ? withFieldsOf(output, read.input, (object, name) => read.has(object, name)) : read.used;
-        return this.#firstWith(output, [...choicesFor(used, output), used, ...choicesFor(input, output)]);
-      });
+    // The output can depend on a declared field that it lacks, even if no comparison shows that today.
+    return after(this.#readFieldsOf(stored), (read) => {
+      const mayReadLater = hasOwnInstance(output);
+      const used = mayReadLater ? read.input : read.used;
+      const least = withFieldsOf(output, used, (object, name) => read.declares(object, name) ?? mayReadLater);
+      const choices = [least, used].flatMap((one) => [...choicesFor(one, output), one]);
+      return this.#firstWith(output, [...choices, ...choicesFor(input, output)]);
     });
   }
 

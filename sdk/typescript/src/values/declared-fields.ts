@@ -24,7 +24,6 @@ const hasFields = (value: unknown): boolean => isObject(value) || (Array.isArray
 const mayBeTime = (value: unknown) => /\d{10}|\d{4}-\d\d-\d\d|Temporal\./.test(inspect(value, { depth: 8 }));
 
 const all = () => true;
-const none = () => false;
 
 /**
  * Returns what could be stored instead of the input, best first: with the defaults that another run would not repeat.
@@ -34,9 +33,9 @@ export function choicesFor(input: unknown, output: unknown): unknown[] {
   return [mayBeTime, all].map((fills) => merge(input, output, { keeps: all, fills }));
 }
 
-/** Returns the input without the fields that the output lacks. */
-export function withFieldsOf(output: unknown, input: unknown, keeps: Rules["keeps"] = none): unknown {
-  return merge(input, output, { keeps, fills: none });
+/** Returns the input without the fields that the output lacks, except those that `keeps` selects. */
+export function withFieldsOf(output: unknown, input: unknown, keeps: Rules["keeps"]): unknown {
+  return merge(input, output, { keeps, fills: () => false });
 }
 
 /** Reports whether the output has the fields of the input, or only adds some. Without `drops`, missing fields do not count. */

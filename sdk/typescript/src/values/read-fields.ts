@@ -2,9 +2,15 @@
 
 import { isObject } from "./declared-fields.js";
 
+interface Reads {
+  all: Set<string>;
+  /** The fields that the schema has asked for before it has listed all names. Later reads can be those of a mere copy. */
+  declared?: Set<string>;
+}
+
 export class ReadFields {
   readonly input: unknown;
-  readonly #names = new Map<object, Set<string>>();
+  readonly #reads = new Map<object, Reads>();
 
   constructor(input: unknown) {
     this.input = input;
@@ -20,32 +26,55 @@ export class ReadFields {
     return this.#prune(this.input);
   }
 
-  has(object: object, name: string): boolean {
-    return this.#names.get(object)?.has(name) ?? false;
+  /** Takes an object of `input` or `used`. It returns undefined if the schema has not looked into that object. */
+  declares(object: object, name: string): boolean | undefined {
+    const reads = this.#reads.get(object);
+    return reads && (reads.declared ?? reads.all).has(name);
   }
 
   #watch(part: unknown): unknown {
-    if (part instanceof Map) return new Map([...part].map(([key, value]) => [key, this.#watch(value)]));
-    if (part instanceof Set) return new Set([...part].map((item) => this.#watch(item)));
+    if (part instanceof Map || part instanceof Set) return mapMembers(part, (member) => this.#watch(member));
     if (!isObject(part) && !Array.isArray(part)) return part;
+    const reads = () => {
+      const own = this.#reads.get(part) ?? { all: new Set() };
+      this.#reads.set(part, own);
+      return own;
+    };
+    const note = (name: string | symbol) => {
+      const isField = Object.hasOwn(part, name) || !(name in part || name === "then"); // An optional field can be missing.
+      if (typeof name === "string" && isField) reads().all.add(name);
+    };
     return new Proxy(part, {
       get: (target, name) => {
-        const isField = Object.hasOwn(target, name) || !(name in target || name === "then"); // An optional field can be missing.
-        if (typeof name === "string" && isField) this.#names.set(part, (this.#names.get(part) ?? new Set<string>()).add(name));
+        note(name);
         return this.#watch(Reflect.get(target, name));
+      },
+      has: (target, name) => {
+        note(name);
+        return name in target;
+      },
+      ownKeys: (target) => {
+        reads().declared ??= new Set(reads().all);
+        return Reflect.ownKeys(target);
       },
     });
   }
 
   #prune(part: unknown): unknown {
     if (Array.isArray(part)) return part.map((item) => this.#prune(item));
-    if (part instanceof Map) return new Map([...part].map(([key, value]) => [key, this.#prune(value)]));
-    if (part instanceof Set) return new Set([...part].map((item) => this.#prune(item)));
-    const names = isObject(part) && this.#names.get(part);
-    if (!names) return part;
-    const used = Object.entries(part).filter(([name]) => names.has(name));
-    return Object.fromEntries(used.map(([name, field]) => [name, this.#prune(field)]));
+    if (part instanceof Map || part instanceof Set) return mapMembers(part, (member) => this.#prune(member));
+    const reads = isObject(part) && this.#reads.get(part);
+    if (!reads) return part;
+    const used = Object.entries(part).filter(([name]) => reads.all.has(name));
+    const pruned = Object.fromEntries(used.map(([name, field]) => [name, this.#prune(field)]));
+    this.#reads.set(pruned, reads);
+    return pruned;
   }
+}
+
+function mapMembers(members: Map<unknown, unknown> | Set<unknown>, convert: (member: unknown) => unknown): unknown {
+  if (members instanceof Set) return new Set([...members].map(convert));
+  return new Map([...members].map(([key, value]) => [convert(key), convert(value)]));
 }
 
 /** Reports whether a value has an instance of the user's class. That can keep the input in a private field, and read it much later. */
