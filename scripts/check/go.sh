@@ -54,6 +54,7 @@ concurrent_fsm_tests() {
 # These tests of the store write much data from one goroutine. Smaller ones run the same background work.
 bulk_store_tests='^Test(SizeStaysLevelThroughTurnovers|BatchBehavesLikeMap)$'
 
+# Runs the race detector for what the step "race" leaves out.
 step_race_slow() {
   local packages tests
   mapfile -t packages < <(comm -23 <(go list ./cluster/... ./fsm/... | sort) <(go list ./fsm "${quick_race_packages[@]}" | sort))
@@ -80,7 +81,7 @@ fuzz() {
 }
 
 # "go test" only replays the known inputs of a fuzz target. This step lets each one search for new inputs.
-# The argument is a folder.
+# The argument is a folder. FUZZ_TIME (10s) is the time for each target.
 step_fuzz() {
   local targets file target status=0
   locked need_clone

@@ -59,12 +59,14 @@ step_java() {
   sdk/java/check.sh
 }
 
+# Runs Spring listeners with a full heap, whose garbage collections need idle CPUs.
 step_java_heap() {
   locked need_java
   # Maven must accept that the client lacks this test, so it would also accept that nothing ran.
   sdk/java/check.sh heap | awk '{ print } /Tests run: .*FullHeapTest/ { ran = 1 } END { exit !ran }'
 }
 
+# Runs the other Java tests with the tag "slow", the Javadoc, and all tests of the starter with Spring Boot 3.
 step_java_slow() {
   locked need_java
   locked need openssl

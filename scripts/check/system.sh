@@ -239,6 +239,7 @@ step_soak() {
     -duration "${SOAK_TIME:-45m}"
 }
 
+# Tests the AWS SDKs, and not the folder sdk.
 step_sdk() {
   locked need curl haproxy node:nodejs npm
   locked need_java
