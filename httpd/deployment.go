@@ -29,7 +29,7 @@ const (
 	// deploymentRequests is how many commands or queries one deployment has under way.
 	deploymentRequests = 32
 	// maxDeploymentRounds is reached only while another deployment keeps undoing the changes.
-	maxDeploymentRounds = 12
+	maxDeploymentRounds = 24
 	// maxDeclaredValues bounds the memory for decoding, because an empty element of a list takes only a few bytes of the body.
 	maxDeclaredValues = 100_000
 	// maxChangesInError limits the changes that the text of an error lists.
@@ -69,9 +69,11 @@ func (s *Server) deploy(ctx context.Context, r *request) (any, error) {
 	if err := d.decode(); err != nil {
 		return nil, err
 	}
+	var began time.Time // of the last round that has written
 	for round := range maxDeploymentRounds {
-		if round > 1 { // or two deployments could keep swapping their settings
-			time.Sleep(rand.N(time.Duration(round) * 20 * time.Millisecond))
+		hasJustWritten := round%2 == 1
+		if !hasJustWritten {
+			began = time.Now()
 		}
 		live, err := d.read(ctx)
 		if err != nil {
@@ -85,7 +87,13 @@ func (s *Server) deploy(ctx context.Context, r *request) (any, error) {
 		if len(steps) == 0 || d.declared.Mode == plan.Preview {
 			return d.view(p, steps, live), nil
 		}
-		if err := d.write(ctx, steps); err != nil {
+		if hasJustWritten {
+			// Two deployments keep swapping their settings unless one pauses for as long as the other one needs for a round.
+			select {
+			case <-time.After(rand.N(2*time.Since(began) + time.Duration(round)*10*time.Millisecond)):
+			case <-ctx.Done():
+			}
+		} else if err := d.write(ctx, steps); err != nil {
 			return nil, d.withChanges(err)
 		}
 	}
