@@ -102,6 +102,14 @@ test.for([
   [z.object({ user: z.object({}), n: cents }), { user: account, n: 1 }, { user: {}, n: 1 }],
   [z.any().transform((user) => ("nick" in user ? user.nick : "anonymous")), account, {}],
   [z.any().transform((user) => ({ wrapped: new Wrapped(user) })), account, account],
+  [
+    z.union([z.strictObject({ price: z.number() }), Priced]).transform(({ currency }) => ({ price: new Money(currency) })),
+    { price: 5, currency: "JPY" },
+    { price: 5, currency: "JPY" },
+  ],
+  [User.loose().transform(({ email, ...rest }) => ({ email, query: new URLSearchParams(rest) })), account, account],
+  [z.record(z.string(), z.string()).transform((all) => ({ headers: new Headers(all) })), account, account],
+  [User.loose().pipe(User.extend({ at: z.coerce.date() })), { ...account, at: 0 }, { email: "a", at: 0 }],
 ])("a payload has the fields that its schema reads: %#", async ([schema, data, body], { expect }) => {
   expect(await bodyFor(schema, data)).toEqual(body);
 });

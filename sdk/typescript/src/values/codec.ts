@@ -3,7 +3,7 @@ import { hasCode, invalid } from "../errors.js";
 import { fatal } from "../verdict.js";
 import { choicesFor, compareFields, withFieldsOf } from "./declared-fields.js";
 import { changedNumbers, guardNumbers } from "./json.js";
-import { hasOwnInstance, ReadFields } from "./read-fields.js";
+import { hasHiddenFields, ReadFields } from "./read-fields.js";
 import { Revival } from "./revival.js";
 import { type Issue, namesOf, type Schema, type Validated } from "./schema.js";
 import { copyOfPlain, isSameValue, LossError, type Parsed, restore, type Stored, write } from "./types.js";
@@ -79,9 +79,9 @@ export class Codec {
     if (fields === "more") return this.#firstWith(output, choicesFor(input, output));
     // The output can depend on a declared field that it lacks, even if no comparison shows that today.
     return after(this.#readFieldsOf(stored), (read) => {
-      const mayReadLater = hasOwnInstance(output);
-      const used = mayReadLater ? read.input : read.used;
-      const least = withFieldsOf(output, used, (object, name) => read.declares(object, name) ?? mayReadLater);
+      const isHidden = hasHiddenFields(output);
+      const used = isHidden ? read.input : read.used;
+      const least = withFieldsOf(output, used, (object, name) => (isHidden ? read.mayUse(object, name) : read.declares(object, name)));
       const choices = [least, used].flatMap((one) => [...choicesFor(one, output), one]);
       return this.#firstWith(output, [...choices, ...choicesFor(input, output)]);
     });

@@ -26,10 +26,15 @@ export class ReadFields {
     return this.#prune(this.input);
   }
 
-  /** Takes an object of `input` or `used`. It returns undefined if the schema has not looked into that object. */
-  declares(object: object, name: string): boolean | undefined {
+  /** Takes an object of `input` or `used`. */
+  declares(object: object, name: string): boolean {
     const reads = this.#reads.get(object);
-    return reads && (reads.declared ?? reads.all).has(name);
+    return (reads?.declared ?? reads?.all)?.has(name) ?? false;
+  }
+
+  /** This includes the fields that the schema has copied, and all fields of an object that it has only passed on. */
+  mayUse(object: object, name: string): boolean {
+    return this.#reads.get(object)?.all.has(name) ?? true;
   }
 
   #watch(part: unknown): unknown {
@@ -77,11 +82,11 @@ function mapMembers(members: Map<unknown, unknown> | Set<unknown>, convert: (mem
   return new Map([...members].map(([key, value]) => [convert(key), convert(value)]));
 }
 
-/** Reports whether a value has an instance of the user's class. That can keep the input in a private field, and read it much later. */
-export function hasOwnInstance(part: unknown, seen = new Set<unknown>()): boolean {
+/** Reports whether a value has an instance that no comparison can see into. It can also keep the input, and read it much later. */
+export function hasHiddenFields(part: unknown, seen = new Set<unknown>()): boolean {
   if (typeof part !== "object" || part === null || seen.has(part)) return false;
   seen.add(part);
-  if (isObject(part)) return Object.values(part).some((field) => hasOwnInstance(field, seen));
-  if (Array.isArray(part) || part instanceof Map || part instanceof Set) return [...part].some((item) => hasOwnInstance(item, seen));
-  return Object.prototype.toString.call(part) === "[object Object]";
+  if (isObject(part)) return Object.values(part).some((field) => hasHiddenFields(field, seen));
+  if (Array.isArray(part) || part instanceof Map || part instanceof Set) return [...part].some((item) => hasHiddenFields(item, seen));
+  return !/^\[object (Date|URL|Uint8Array|Temporal\.\w+)\]$/.test(Object.prototype.toString.call(part));
 }
