@@ -27,6 +27,7 @@ set -euo pipefail
 ((BASH_VERSINFO[0] >= 5)) || set +u # older versions can take an empty array for an unset variable
 cd "$(dirname "$0")/.."
 command -v go >/dev/null || { echo "install Go first: https://go.dev/doc/install" >&2; exit 1; }
+unset "${!FASTQUEUE_@}" # The tests start their own nodes, and must not see the export line of "fastqueue dev".
 source scripts/check/environment.sh
 source scripts/check/install.sh
 source scripts/check/static.sh

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 
@@ -39,6 +40,7 @@ var scratch string
 
 // Main runs the tests of a package, and then removes what they share. TestMain must call it.
 func Main(m *testing.M) {
+	forgetSettings()
 	var err error
 	if scratch, err = os.MkdirTemp("", "fastqueue-test-"); err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -46,6 +48,15 @@ func Main(m *testing.M) {
 	}
 	defer os.RemoveAll(scratch)
 	m.Run()
+}
+
+// forgetSettings keeps the developer's address and credentials, such as the export line of "fastqueue dev", from the tests' programs.
+func forgetSettings() {
+	for _, variable := range os.Environ() {
+		if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "FASTQUEUE_") {
+			_ = os.Unsetenv(name) // It fails only for an invalid name.
+		}
+	}
 }
 
 // Scratch returns a directory that all tests of the package share.
