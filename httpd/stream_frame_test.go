@@ -191,7 +191,7 @@ func (r *rig) memoryForFrames() {
 	for i := range 7 {
 		p.send(`{$T,"SendMessage":[{"Number":%d,$Q,"MessageBody":%q}]}`, 1+i, strings.Repeat("x", 120<<10))
 	}
-	r.until("the end of the stream", func() bool { return isRunning("close(") })
+	r.until("the end of the stream", func() bool { return r.isRunning("close(") })
 	other.roundTrip()
 	resume()
 	p.expectClose(4503, "overloaded: ")

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/netip"
 	"runtime/pprof"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -106,6 +107,7 @@ func runOnRealNode(t *testing.T, tests []rigTest) {
 	if testing.Short() {
 		t.Skip("runs a node")
 	}
+	pprof.SetGoroutineLabels(pprof.WithLabels(t.Context(), pprof.Labels("test", t.Name()))) // for isRunning
 	node, token := startRealNode(t), ""
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -276,7 +278,7 @@ func (r *rig) serve(cfg Config) {
 			return testutil.ToFloat64(s.metrics.Streams) == 0 && testutil.ToFloat64(s.metrics.Subscriptions) == 0 && testutil.ToFloat64(s.metrics.Connections) == 0
 		})
 		if isFirst {
-			r.until("the end of all goroutines", func() bool { return !isRunning("") })
+			r.until("the end of all goroutines", func() bool { return !r.isRunning("") })
 		}
 	})
 }
@@ -286,11 +288,15 @@ func usersOf(q *quota.Quota) int {
 	return users
 }
 
-// isRunning reports whether a goroutine is in a method of a stream whose name has this prefix.
-func isRunning(prefix string) bool {
+// isRunning reports whether a goroutine is in a method of a stream whose name has this prefix. It ignores the goroutines of other tests.
+func (r *rig) isRunning(prefix string) bool {
 	var stacks bytes.Buffer
 	_ = pprof.Lookup("goroutine").WriteTo(&stacks, 2) // writes to a buffer never fail
-	return bytes.Contains(stacks.Bytes(), []byte("stream.(*stream)."+prefix))
+	test, _, _ := strings.Cut(r.t.Name(), "/")
+	return slices.ContainsFunc(strings.Split(stacks.String(), "\n\n"), func(stack string) bool {
+		isForeign := strings.Contains(stack, "{test: ") && !strings.Contains(stack, "{test: "+test+"}")
+		return !isForeign && strings.Contains(stack, "stream.(*stream)."+prefix)
+	})
 }
 
 func (r *rig) until(what string, condition func() bool) {

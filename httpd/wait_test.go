@@ -24,9 +24,13 @@ func TestWaits(t *testing.T) {
 		{"output over HTTP", endingEarly((*rig).waitsForOutput)},
 		{"output on a stream", endingEarly((*rig).outputOnAStream)},
 		{"end of a stream", endingEarly((*rig).peeksOfAStreamThatEnds)},
-		{"number of waits", endingEarly((*rig).numberOfWaits)},
 		{"drain", endingEarly((*rig).waitsOfADrainingNode)}, // last, because it cannot be undone
 	})
+}
+
+// TestNumberOfWaits is not parallel, because other tests stop all goroutines to list them, and it has 5,000.
+func TestNumberOfWaits(t *testing.T) {
+	runOnRealNode(t, []rigTest{{"number of waits", endingEarly((*rig).numberOfWaits)}})
 }
 
 // endingEarly fails a test in which a wait has used all its time. The response would be the same as after a wake-up.
