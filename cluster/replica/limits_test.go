@@ -3,6 +3,7 @@ package replica
 import (
 	"fmt"
 	"runtime"
+	"slices"
 	"testing"
 	"time"
 
@@ -52,4 +53,24 @@ func TestWaitsAreLimited(t *testing.T) {
 		t.Errorf("after the end of a wait: %v", err)
 	}
 	all.remove(another)
+}
+
+func TestWaitsOfOneSubjectEndInAnyOrder(t *testing.T) {
+	all, query := &waits{bySubject: map[fsm.Subject][]*Wait{}}, &fsmpb.Query{WaitMs: 20_000}
+	var held []*Wait
+	for range 6 {
+		w := &Wait{Query: query}
+		if ok, err := all.add(w, func() {}); !ok {
+			t.Fatal(err)
+		}
+		held = append(held, w)
+	}
+	order := []*Wait{held[1], held[5], held[3], held[0], held[4], held[2]}
+	for i, w := range order {
+		all.remove(w)
+		left, want := all.bySubject[fsm.SubjectOf(query)], order[i+1:]
+		if len(left) != len(want) || slices.ContainsFunc(want, func(w *Wait) bool { return !slices.Contains(left, w) }) {
+			t.Fatalf("the wrong waits are left after %d have ended", i+1)
+		}
+	}
 }

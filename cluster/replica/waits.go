@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"slices"
 	"sync"
 	"time"
 
@@ -17,6 +16,7 @@ type Wait struct {
 
 	// The mutex of waits guards these fields.
 	timer   *time.Timer // nil: it is not held
+	place   int         // in its list of bySubject
 	isWoken bool
 	isOver  bool // its time has ended, or its caller has left
 }
@@ -98,6 +98,7 @@ func (all *waits) add(w *Wait, end func()) (bool, *fsm.Error) {
 		return false, &fsm.Error{Code: fsm.CodeTooManyWaits, Count: uint64(all.count), Limit: fsm.MaxWaits}
 	}
 	subject := fsm.SubjectOf(w.Query)
+	w.place = len(all.bySubject[subject])
 	all.bySubject[subject] = append(all.bySubject[subject], w)
 	all.count++
 	w.timer = time.AfterFunc(time.Duration(min(w.Query.WaitMs, fsm.MaxWait.Milliseconds()))*time.Millisecond, end)
@@ -120,8 +121,9 @@ func (all *waits) remove(w *Wait) bool {
 		delete(all.bySubject, subject)
 		return true
 	}
-	i, last := slices.Index(others, w), len(others)-1
-	others[i], others[last] = others[last], nil
+	last := len(others) - 1
+	others[last].place = w.place
+	others[w.place], others[last] = others[last], nil
 	all.bySubject[subject] = others[:last]
 	return true
 }
