@@ -30,8 +30,8 @@ step_model() {
 # Clusters need enough CPU time for their heartbeats, so as many tests run at once as there are CPUs.
 race() {
   locked need gcc:gcc,libc6-dev
-  # The hash of a password shares no memory, and is many times slower under the detector.
-  GOGC=$test_gogc scripts/go.sh test -race -gcflags golang.org/x/crypto/argon2=-race=false -vet=off -parallel "$(nproc)" -timeout 30m "$@"
+  # No package can do without the detector, which would miss its allocations and report reused memory as a race.
+  GOGC=$test_gogc scripts/go.sh test -race -vet=off -parallel "$(nproc)" -timeout 30m "$@"
 }
 
 # The quick step has the packages whose goroutines share the most state, and these tests of whole clusters. The slowest starts first.
