@@ -273,6 +273,21 @@ func TestIdempotencyKeysCoverResultsAndSets(t *testing.T) {
 	a.shows(a.do("GET", "/v1/sets/s", ""), `{"total":4}`)
 }
 
+func TestIdempotencyKeysCoverTheKeyOfACancel(t *testing.T) {
+	a := newQueueAPI(t, "")
+	cancel := func(name string) reply {
+		return a.keyed("q", `{"Action":"DeleteMessage",`+name+`,"Send":[{"Queue":"q","MessageBody":"y"}]}`, "i")
+	}
+	const first, second = `"MessageDeduplicationId":"a"`, `"MessageDeduplicationId":"b"`
+	for _, name := range []string{first, second} {
+		a.must("POST", "/v1/queue/q", `{"Action":"SendMessage","MessageBody":"x",`+name+`}`)
+	}
+	a.expectReplay(cancel(first), cancel(first))
+	for _, other := range []string{second, first + `,"MessageGroupId":"g"`} {
+		a.expectError(cancel(other), 409, "idempotency_key_reused")
+	}
+}
+
 // The memory of a response is reserved before it is encoded.
 func TestSizeOfPeekedResultsIsNotUnderestimated(t *testing.T) {
 	content, err := proto.Marshal(&fsmpb.Content{Body: "x"})

@@ -74,7 +74,10 @@ func (l FollowUps) Encode(name MessageName, result string, clock Clock) (*Outgoi
 		o.IDs = append(o.IDs, f.Queue+" "+name.Handle+name.MessageID) // the same key must not stand for another message or another queue
 		size += f.Size()
 	}
-	if result != "" { // or for another result
+	if name.Key != "" {
+		o.IDs[0] += fmt.Sprintf("%q%q", name.Group, name.Key)
+	}
+	if result != "" { // Nor may it stand for another result.
 		o.IDs[0] += " " + result
 	}
 	return o, CheckSize(size)
