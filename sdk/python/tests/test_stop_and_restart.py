@@ -90,6 +90,7 @@ def test_stop_waits_for_the_steps_of_other_threads(monkeypatch):
 def collect(job):
     items = job.step("add", list, [*job.data, job.wait_for("item", None)])
     if len(items) < 3:
+        job.progress("counting")  # A child process holds back a text that follows so soon.
         job.progress(f"{len(items)} items")
         job.send("mails", items)
         job.restart(items)

@@ -198,7 +198,8 @@ class _Child:
         if os.getpid() != self._pid:  # middleware has forked
             os._exit(1)
         self._job = job._link = None
-        self._reports.send("outcome", outcome and tuple(outcome))  # a plain tuple is faster
+        # A restart keeps the latest progress, which _link may have held back.
+        self._reports.send("outcome", outcome and (job._progress, *outcome))
 
     def _wait(self, job: Job[Any], value: Awaitable[Any]) -> Any:
         self._loop = self._runner.get_loop()

@@ -79,7 +79,10 @@ class Process:
         while True:
             kind, value = self._reports.receive()
             if kind == "outcome":
-                return Outcome(*value) if value else None
+                if not value:
+                    return None
+                job._progress, *fields = value
+                return Outcome(*fields)
             if kind == "closed":
                 raise EOFError
             if kind == "log":

@@ -494,8 +494,15 @@ export class Leases {
     });
   }
 
+  /** A restart keeps the stored progress, so the latest one is stored first. */
   #settle(job: Lease, ending: Ending, keepsSlot: boolean): void {
-    if (this.#openPauses) void this.#openPauses.then(() => this.#writeEnding(job, ending, keepsSlot));
+    const Progress = "Restart" in ending.fields ? (job.progress?.take() ?? job.unsent) : undefined;
+    if (Progress !== undefined) {
+      const { leaseMs } = this.#plan;
+      const fields = this.#fields(job, { VisibilityTimeout: leaseMs / 1000, Progress });
+      job.unsent = undefined;
+      this.#writes.add("RenewLease", fields, job.leased + leaseMs, () => this.#settle(job, ending, keepsSlot));
+    } else if (this.#openPauses) void this.#openPauses.then(() => this.#writeEnding(job, ending, keepsSlot));
     else this.#writeEnding(job, ending, keepsSlot);
   }
 

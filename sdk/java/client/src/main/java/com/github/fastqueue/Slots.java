@@ -409,8 +409,15 @@ final class Slots {
       held--;
       httpRenewals.remove(lease);
       session.wake();
+      return;
+    }
+    Runnable write = () -> receipts.settle(lease.job, ending, e -> settled(lease, ending, e));
+    String progress = lease.job.progress;
+    if (ending.isRestart() && !progress.equals(lease.shown)) { // It keeps the stored progress.
+      double deadline = Clock.now() + Receipts.SETTLE_TIME;
+      receipts.renew(lease.job, Map.of("Progress", progress), deadline, error -> write.run());
     } else {
-      receipts.settle(lease.job, ending, error -> settled(lease, ending, error));
+      write.run();
     }
   }
 

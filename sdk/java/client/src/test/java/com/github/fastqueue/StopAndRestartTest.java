@@ -162,6 +162,20 @@ class StopAndRestartTest extends WorkflowFixture {
   }
 
   @Test
+  void restartKeepsTheLatestProgress() throws Exception {
+    var sent =
+        run((text, job) -> {
+          if (text.equals("b")) {
+            return job.waitFor("end", String.class, DAY);
+          }
+          job.progress("page 1");
+          return job.restart("b");
+        });
+    untilWaiting(sent, "end");
+    assertEquals("page 1", sent.status().progress().orElse(""));
+  }
+
+  @Test
   void restartWaitsForRoom() throws Exception {
     fillMails();
     var sent =
