@@ -83,16 +83,10 @@ test("a call ends with its timeout or a stop, and so does a loop of restarts", a
   t.expect(await loop.result()).toBe("StoppedError restart why");
 });
 
-test("a restart keeps the latest progress", async (t) => {
+test.for(places)("in %s, a restart keeps the latest progress", async ([, place], t) => {
   const queue = await newQueue();
-  startWorker(t, queue, async (job) => {
-    if (job.data === 2) await job.wait("nap", 600);
-    job.progress("page 1");
-    await until(async () => (await queue.job(job.id).status()).progress); // The worker holds back the next text for a second.
-    job.progress("page 2");
-    await job.restart(2);
-  });
-  t.expect((await waiting(await queue.send(1))).progress).toBe("page 2");
+  startWorker(t, queue, place);
+  t.expect((await waiting(await queue.send("pages"))).progress).toBe("page 2");
 });
 
 test("a step that ignores its timeout is killed with its child process", async (t) => {

@@ -22,6 +22,7 @@ async function connect(t, handler, { visibilityTimeout = 600, stallMs = 0 } = {}
   const node = {
     time: 1_000_000,
     deleteError: undefined,
+    onRenewal: () => {},
     hears: (action) => until(() => frames.find((frame) => frame[action]?.length)?.[action].shift()),
     answer: (operation, error) => say({ Results: [{ Number: operation.Number, Error: error }] }),
     push: (subscription, id, Level) =>
@@ -36,6 +37,7 @@ async function connect(t, handler, { visibilityTimeout = 600, stallMs = 0 } = {}
       if (operation.ReceiptHandle !== "old") node.push(latest, operation.ReceiptHandle); // a busy machine has not begun it in time
     }
     for (const operation of [frame.Unsubscribe, frame.Heartbeat].flat()) if (operation) node.answer(operation);
+    for (const operation of frame.RenewLease ?? []) node.onRenewal(operation);
     for (const operation of frame.DeleteMessage ?? []) node.answer(operation, node.deleteError);
   });
   await sleep(stallMs);
@@ -98,6 +100,23 @@ test("progress is sent again after a failed renewal", async (t) => {
   const again = await node.hears("RenewLease");
   node.answer(again);
   t.expect(again.Progress).toBe("half");
+});
+
+test("a restart does not wait for a timer that goes on reporting progress", async (t) => {
+  let report;
+  const node = await connect(t, (job) => {
+    if (report) return;
+    report = () => job.progress("busy");
+    report();
+    return job.restart(2);
+  });
+  node.onRenewal = (operation) => {
+    report?.();
+    node.answer(operation);
+  };
+  node.push(await node.hears("Subscribe"), "job", 7);
+  const { Restart } = await until(() => node.hears("ReturnMessage").then((operation) => operation.Restart && operation));
+  t.expect(Restart.MessageBody).toBe("2");
 });
 
 test("output is sent again after a failed renewal, and the delete carries the rest", async (t) => {

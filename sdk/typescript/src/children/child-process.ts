@@ -209,6 +209,7 @@ export class Child {
         );
         break;
       case "end":
+        if (message.progress !== undefined) this.#current?.channel({ type: "progress", text: message.progress });
         this.#onEnd(message.ending, message.wouldOverlap);
     }
   }

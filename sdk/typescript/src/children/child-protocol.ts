@@ -63,5 +63,5 @@ export type FromChild =
   | { fastqueue: "call"; id: number; call: Call }
   /** A warning can come after the end of its job, so it has the index of its queue. */
   | { fastqueue: "log"; queue: number; call: Call }
-  /** With wouldOverlap, a failed attempt has left a process that would run during the retry. */
-  | { fastqueue: "end"; ending: Ending | undefined; wouldOverlap: boolean };
+  /** With wouldOverlap, a failed attempt has left a process that would run during the retry. A restart keeps the progress. */
+  | { fastqueue: "end"; ending: Ending | undefined; wouldOverlap: boolean; progress: string | undefined };

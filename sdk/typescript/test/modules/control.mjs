@@ -11,6 +11,13 @@ const workflows = {
   block: (job) => job.step("slow", block, oneTry).catch(reasonOf),
   restart: (job) => job.restart("ask"),
   badRestart: (job) => job.restart(7),
+  async pages(job) {
+    job.progress("page 1");
+    await sleep(300); // The first text is stored immediately, and the next one a second later.
+    job.progress("page 2");
+    await job.restart("nap");
+  },
+  nap: (job) => job.wait("nap", 600),
   async ask(job) {
     await job.step("ask", () => job.send(job.attributes.mails, "question"));
     return job.waitAny(["approve", "reject"], Infinity);

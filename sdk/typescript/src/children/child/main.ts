@@ -166,7 +166,7 @@ function handle(tasks: Task[], message: ToChild): void {
           send({ fastqueue: "leftover", reason });
         }
         const wouldOverlap = hasFailed && (isExhausted || hasStartedSince(began)); // the search needs a descriptor
-        sendEnding(message.number, { fastqueue: "end", ending, wouldOverlap });
+        sendEnding(message.number, { fastqueue: "end", ending, wouldOverlap, progress: progress?.take() });
       });
     attempt = next;
     if (message.message.Confirm) write({ fastqueue: "begins" }, run);

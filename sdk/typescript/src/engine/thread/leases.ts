@@ -500,7 +500,7 @@ export class Leases {
     if (Progress !== undefined) {
       const { leaseMs } = this.#plan;
       const fields = this.#fields(job, { VisibilityTimeout: leaseMs / 1000, Progress });
-      job.unsent = undefined;
+      job.progress = job.unsent = undefined; // A timer of the handler can go on reporting.
       this.#writes.add("RenewLease", fields, job.leased + leaseMs, () => this.#settle(job, ending, keepsSlot));
     } else if (this.#openPauses) void this.#openPauses.then(() => this.#writeEnding(job, ending, keepsSlot));
     else this.#writeEnding(job, ending, keepsSlot);
