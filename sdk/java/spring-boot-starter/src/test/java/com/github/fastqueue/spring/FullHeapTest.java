@@ -31,7 +31,7 @@ class FullHeapTest extends Fixture {
       STARTED.await();
       if (what.equals("fill")) {
         fillHeap();
-        System.out.println("the heap is free");
+        reportFreeHeap();
       }
       return what;
     }
@@ -52,6 +52,18 @@ class FullHeapTest extends Fixture {
         }
       }
       rows = null;
+    }
+
+    /** After many futile collections, the JVM can refuse memory although the heap is free again. */
+    private static void reportFreeHeap() {
+      while (true) {
+        try {
+          System.out.println("the heap is free");
+          return;
+        } catch (OutOfMemoryError e) {
+          LockSupport.parkNanos(50_000_000);
+        }
+      }
     }
 
     public static void main(String[] args) {
