@@ -107,7 +107,7 @@ func runOnRealNode(t *testing.T, tests []rigTest) {
 	if testing.Short() {
 		t.Skip("runs a node")
 	}
-	pprof.SetGoroutineLabels(pprof.WithLabels(t.Context(), pprof.Labels("test", t.Name()))) // for isRunning
+	pprof.SetGoroutineLabels(pprof.WithLabels(t.Context(), pprof.Labels("test", t.Name()))) // isRunning reads this label
 	node, token := startRealNode(t), ""
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
