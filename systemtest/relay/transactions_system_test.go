@@ -22,19 +22,20 @@ import (
 //  3. rolls back if n is divisible by 3, and otherwise commits.
 const transactions = 500
 
-// transactionPrograms has a function for each language, which returns when its program has ended.
-var transactionPrograms = map[string]func(t *testing.T, databaseURL string) error{
-	"SQL":        transactionsInSQL,
-	"Go":         transactionsInGo,
-	"Python":     transactionsInPython,
-	"TypeScript": transactionsInTypeScript,
-	"Java":       transactionsInJava,
-}
+// A transactionProgram returns when it has ended. Its start has a time limit, so it must not install packages.
+type transactionProgram func(t *testing.T, databaseURL string) error
 
 // TestSystemRelayTransactions kills the relay and the leader while the programs run.
 func TestSystemRelayTransactions(t *testing.T) {
 	t.Parallel()
-	for language, program := range transactionPrograms {
+	programs := map[string]transactionProgram{
+		"SQL":        transactionsInSQL,
+		"Go":         transactionsInGo,
+		"Python":     transactionsInPython,
+		"TypeScript": transactionsInTypeScript(installProject(t, "express")), // that project has pg
+		"Java":       transactionsInJava,
+	}
+	for language, program := range programs {
 		t.Run(language, func(t *testing.T) {
 			o := startOutbox(t, 3)
 			o.queue("shop.review", client.QueueSettings{KeepFinished: 3_600})

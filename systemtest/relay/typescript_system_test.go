@@ -26,16 +26,14 @@ func TestSystemRelayTypeScriptDatabases(t *testing.T) {
 		node out/main.js`))
 }
 
-func transactionsInTypeScript(t *testing.T, databaseURL string) error {
-	dir := t.TempDir()
-	if err := installPackages(dir, "express"); err != nil { // that project has pg
-		return err
+func transactionsInTypeScript(project string) transactionProgram {
+	return func(_ *testing.T, databaseURL string) error {
+		program, err := filepath.Abs("testdata/transactions.mjs")
+		if err != nil {
+			return err
+		}
+		return runInProject(project, databaseURL, "cp '"+program+"' . && node transactions.mjs")
 	}
-	program, err := filepath.Abs("testdata/transactions.mjs")
-	if err != nil {
-		return err
-	}
-	return runInProject(dir, databaseURL, "cp '"+program+"' . && node transactions.mjs")
 }
 
 func runInProject(dir, databaseURL, script string) error {
@@ -52,15 +50,7 @@ func runInProject(dir, databaseURL, script string) error {
 func installProject(t *testing.T, name string) string {
 	t.Helper()
 	dir := t.TempDir()
-	must(t, installPackages(dir, name))
-	must(t, os.Symlink(harness.Program(t), filepath.Join(dir, "node_modules/.bin/fastqueue")))
-	return dir
-}
-
-func installPackages(dir, name string) error {
-	if err := os.CopyFS(dir, os.DirFS(filepath.Join("testdata", name))); err != nil {
-		return err
-	}
+	must(t, os.CopyFS(dir, os.DirFS(filepath.Join("testdata", name))))
 	const script = `library=$PWD/../../sdk/typescript
 		"$library/check.sh" install
 		cd "$1"
@@ -68,7 +58,8 @@ func installPackages(dir, name string) error {
 		mkdir node_modules/fastqueue
 		cp -R "$library/package.json" "$library/dist" node_modules/fastqueue`
 	if out, err := exec.Command("bash", "-euc", script, "install", dir).CombinedOutput(); err != nil {
-		return fmt.Errorf("install: %w\n%s", err, out)
+		t.Fatalf("install: %v\n%s", err, out)
 	}
-	return nil
+	must(t, os.Symlink(harness.Program(t), filepath.Join(dir, "node_modules/.bin/fastqueue")))
+	return dir
 }
