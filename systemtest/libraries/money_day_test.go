@@ -114,7 +114,8 @@ func (d *badDay) customer(n int) (err error) {
 		d.rejected.Add(1)
 		nodes.Pause(ctx, 200*time.Millisecond)
 	}
-	for range 400 { // if the workers lag, most stops would otherwise find nothing to undo
+	// A stop before the first charge finds nothing to undo, and on a busy machine Spring can take half a minute to start.
+	for end := time.Now().Add(90 * time.Second); err == nil && ctx.Err() == nil && time.Now().Before(end); {
 		if _, ok := d.services.begun.Load(order); ok {
 			break
 		}
