@@ -16,7 +16,7 @@ type Wait struct {
 
 	// The mutex of waits guards these fields.
 	timer   *time.Timer // nil: it is not held
-	place   int         // is its index in the list that bySubject has for it
+	place   int         // its index in its subject's list in bySubject
 	isWoken bool
 	isOver  bool // its time has ended, or its caller has left
 }

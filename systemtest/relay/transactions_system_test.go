@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
 // Each language has a program that runs 500 transactions with its library, one after the other and 10 ms
@@ -22,7 +23,7 @@ import (
 //  3. rolls back if n is divisible by 3, and otherwise commits.
 const transactions = 500
 
-// A transactionProgram returns when it has ended. Its start has a time limit, so it must not install packages.
+// A transactionProgram returns when it has ended.
 type transactionProgram func(t *testing.T, databaseURL string) error
 
 // TestSystemRelayTransactions kills the relay and the leader while the programs run.
@@ -41,7 +42,7 @@ func TestSystemRelayTransactions(t *testing.T) {
 			o.queue("shop.review", client.QueueSettings{KeepFinished: 3_600})
 			ended := make(chan error, 1)
 			go func() { ended <- program(t, o.URL()) }()
-			o.Await("SELECT count(*) > 20 FROM fastqueue_outbox", "true")
+			o.AwaitWithin(nodes.CatchUpTimeout, "SELECT count(*) > 20 FROM fastqueue_outbox", "true") // includes the program's start
 			for kills := 0; kills < 3 || len(ended) == 0; kills++ {
 				relay := o.relay("--allow-cancel")
 				relay.Says("each row becomes one job")
