@@ -11,7 +11,6 @@ import (
 	"strconv"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -127,14 +126,9 @@ func (p *Postgres) Exec(sql string) (value string) {
 // Await waits until a query returns a value.
 func (p *Postgres) Await(sql, want string) {
 	p.t.Helper()
-	p.AwaitWithin(Patience, sql, want)
-}
-
-func (p *Postgres) AwaitWithin(limit time.Duration, sql, want string) {
-	p.t.Helper()
 	conn := p.Connect()
 	defer conn.Close(p.t.Context())
-	Must(p.t, nodes.Until(p.t.Context(), limit, sql+" returns "+want, func() error {
+	Must(p.t, nodes.Until(p.t.Context(), Patience, sql+" returns "+want, func() error {
 		var got string
 		if err := conn.QueryRow(p.t.Context(), "SELECT coalesce(("+sql+")::text, '')").Scan(&got); err != nil || got == want {
 			return err

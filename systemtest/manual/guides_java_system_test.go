@@ -11,7 +11,6 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/systemtest/harness"
-	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
 // TestSystemGuidesInJava runs each Spring snippet as an application, in turn and in one JVM. They
@@ -36,7 +35,7 @@ func TestSystemGuidesInJava(t *testing.T) {
 			}
 			return nil
 		}
-		harness.EventuallyWithin(t, nodes.CatchUpTimeout, s.page+" shows the output of "+classes[i], compare) // includes Spring's start
+		harness.Eventually(t, s.page+" shows the output of "+classes[i], compare)
 		if s.hasOnDead() {
 			sendInvalidPayload(r)
 			s.output += "\nwages.pay failed: \"" + invalidPayload + `"`

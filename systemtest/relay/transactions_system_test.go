@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
-	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
 // Each language has a program that runs 500 transactions with its library, one after the other and 10 ms
@@ -42,7 +41,7 @@ func TestSystemRelayTransactions(t *testing.T) {
 			o.queue("shop.review", client.QueueSettings{KeepFinished: 3_600})
 			ended := make(chan error, 1)
 			go func() { ended <- program(t, o.URL()) }()
-			o.AwaitWithin(nodes.CatchUpTimeout, "SELECT count(*) > 20 FROM fastqueue_outbox", "true") // includes the program's start
+			o.Await("SELECT count(*) > 20 FROM fastqueue_outbox", "true")
 			for kills := 0; kills < 3 || len(ended) == 0; kills++ {
 				relay := o.relay("--allow-cancel")
 				relay.Says("each row becomes one job")
