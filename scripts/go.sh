@@ -8,6 +8,13 @@ case " $GOFLAGS $*" in
   *" -race"* | *" -asan"* | *" -msan"*) CGO_ENABLED=1 ;;
 esac
 
+# Go ends the tests of a package after 10 minutes, which a slow machine needs for cluster while it
+# still compiles. A later -timeout replaces this one.
+if [ "${1:-}" = test ]; then
+  shift
+  set -- test -timeout=30m "$@"
+fi
+
 previous=
 for argument; do
   shift
