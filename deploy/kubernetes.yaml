@@ -130,7 +130,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: fastqueue
-          image: "fastqueue:v0.8.0"
+          image: "fastqueue:v0.9.0"
           # The data directory is a subdirectory, because a new volume contains lost+found.
           args:
             - serve

@@ -18,7 +18,7 @@
   </modules>
 
   <properties>
-    <revision>0.8.0</revision>
+    <revision>0.9.0</revision>
     <maven.compiler.release>25</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>

@@ -1,4 +1,4 @@
 // scripts/version.sh writes this number.
 
 /** The release of FastQueue that this library belongs to. Nodes can run another one. */
-export const VERSION: string = "0.8.0";
+export const VERSION: string = "0.9.0";
