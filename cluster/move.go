@@ -8,108 +8,145 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"sync"
 	"time"
 
-	"github.com/fastqueue/fastqueue/cluster/replica"
 	"github.com/fastqueue/fastqueue/cluster/transport"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
-// A node that has moved may confirm writes that a frozen process at its former address lacks. A member that has missed
-// the move still takes that predecessor for the original, and the two could elect a leader without those writes.
-// So until all members know the move, the node tells its predecessors to exit, and ignores members that prefer them.
+// A node that has moved may confirm writes that a process at its former address lacks, and the other way round.
+// So when two processes with one key learn of each other, the one whose log is less up to date exits.
+// They learn it from a member that both have called, or because a node calls its former addresses until all members
+// know the move.
 //
-// Copies of several directories also accept each other, but must never end their originals. So a move counts only
-// after a member that has not moved has accepted the node, and its log has grown.
+// Copies of several directories accept each other and write a log of their own, but must never end their originals.
+// So a log counts only after a member that has not moved has accepted the node.
+
+// standingLevel is the first level at which every member tells its standing.
+const standingLevel = 8
+
+// standingOf returns the rank of a process whose log ends at a position.
+func standingOf(position transport.Standing, isUnaccepted bool) transport.Standing {
+	if isUnaccepted {
+		return transport.Standing{}
+	}
+	return position
+}
+
+// yields reports whether a process must exit. Of two equal ones, the first to learn of the other exits.
+func yields(own, other transport.Standing) bool { return own.Compare(other) <= 0 }
 
 // moveFile exists until all members know the node's new address.
 const moveFile = "move.json"
 
-// move is the content of moveFile.
+// move is the content of moveFile. From is empty if no member can have missed a move.
 type move struct {
-	From       []string          `json:"from"`       // the former addresses of this node
-	Members    map[string]string `json:"members"`    // the addresses of the other members before the move, by node ID
-	LastIndex  uint64            `json:"last_index"` // of the node's log before the move
+	From       []string          `json:"from"`    // the former addresses of this node
+	Members    map[string]string `json:"members"` // the addresses of the other members before the move, by node ID
 	IsAccepted bool              `json:"accepted"`
 }
 
-// unknownMove is a move that a member may have missed. From is empty if there is none.
-type unknownMove struct {
-	mu sync.Mutex
-	move
+// mover records the moves of this node, and decides between this process and others with its key.
+type mover struct {
+	config   *Config
+	position func() transport.Standing // of the last log entry
+	level    func() uint32
+	exit     sync.Once
+
+	mu   sync.Mutex
+	move move
 }
 
-// loadMove reads moveFile, and adds the move from the address of the last start.
-func (n *Node) loadMove(r *replica.Replica, former string) error {
-	n.move.mu.Lock()
-	defer n.move.mu.Unlock()
-	m, path := &n.move.move, filepath.Join(n.config.DataDir, moveFile)
-	b, err := os.ReadFile(path)
+func (m *mover) path() string { return filepath.Join(m.config.DataDir, moveFile) }
+
+// load reads moveFile, and adds the move from the address of the last start.
+func (m *mover) load(former string, members []*fsmpb.Member) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	b, err := os.ReadFile(m.path())
 	if err == nil {
-		err = json.Unmarshal(b, m)
+		err = json.Unmarshal(b, &m.move)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("%s is damaged (%w): make sure that no process runs at this node's former address, and delete the file", path, err)
+		return fmt.Errorf("%s is damaged (%w): make sure that no process runs at this node's former address, and delete the file", m.path(), err)
 	}
-	if former == "" || former == n.config.AdvertiseCluster {
+	if former == "" || former == m.config.AdvertiseCluster {
 		return nil
 	}
-	if m.IsAccepted || m.Members == nil { // otherwise the node may know only the addresses of other copies
-		m.Members = map[string]string{}
-		for _, member := range slices.Concat(r.FSM().Members(), n.members()) {
-			m.Members[member.Id] = member.ClusterAddress
+	if m.move.IsAccepted || m.move.Members == nil { // otherwise the node may know only the addresses of other copies
+		m.move.Members = map[string]string{}
+		for _, member := range members {
+			m.move.Members[member.Id] = member.ClusterAddress
 		}
 	}
-	m.From, m.LastIndex, m.IsAccepted = append(m.From, former), r.LastIndex(), false
-	return n.saveMove()
+	m.move.From, m.move.IsAccepted = append(m.move.From, former), false
+	return m.save()
 }
 
-// saveMove needs the lock of the move.
-func (n *Node) saveMove() error {
-	b, err := json.Marshal(n.move.move)
+// save needs the lock.
+func (m *mover) save() error {
+	b, err := json.Marshal(m.move)
 	if err == nil {
-		err = WriteFile(filepath.Join(n.config.DataDir, moveFile), append(b, '\n'))
+		err = WriteFile(m.path(), append(b, '\n'))
 	}
-	return writeError(n.config.DataDir, err)
+	return writeError(m.config.DataDir, err)
 }
 
-// predecessors returns the former addresses of an accepted move.
-func (n *Node) predecessors() []string {
-	n.move.mu.Lock()
-	defer n.move.mu.Unlock()
-	m := &n.move.move
-	hasNewEntries := n.replica.Load().LastIndex() > m.LastIndex
-	for id, address := range m.Members {
-		if s, _ := n.aliveStatus(id); !m.IsAccepted && hasNewEntries && s.GetMember().GetClusterAddress() == address {
-			m.IsAccepted = true
-			if err := n.saveMove(); err != nil {
-				n.config.Exit(ExitStorage, err.Error())
-			}
-		}
-	}
-	if !m.IsAccepted {
-		return nil
-	}
-	return m.From
+func (m *mover) current() move {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.move
 }
 
-// unknownMoves returns how often the node has moved since all members last knew its address.
-func (n *Node) unknownMoves() int {
-	n.move.mu.Lock()
-	defer n.move.mu.Unlock()
-	return len(n.move.From)
+// noteMember records that a member at an address talks to this process. It runs before the first
+// message, so a node never confirms a write of an unmoved member while its move is not accepted.
+func (m *mover) noteMember(id, address string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.move.IsAccepted || m.move.Members[id] != address {
+		return
+	}
+	m.move.IsAccepted = true
+	if err := m.save(); err != nil {
+		m.config.Exit(ExitStorage, err.Error())
+	}
 }
 
-// finishMove dismisses the predecessors until all members know the move.
-func (n *Node) finishMove(ctx context.Context) {
+func (m *mover) standing() transport.Standing {
+	current := m.current()
+	return standingOf(m.position(), len(current.From) > 0 && !current.IsAccepted)
+}
+
+// meet marks the data directory and ends the process, if it must yield to the twin.
+func (m *mover) meet(twin transport.Twin) (hasYielded bool) {
+	switch {
+	case twin.Standing != nil:
+		hasYielded = yields(m.standing(), *twin.Standing)
+	case m.level() < standingLevel:
+		hasYielded = !m.current().IsAccepted
+	case !twin.IsCaller:
+		hasYielded = yields(m.standing(), transport.Standing{})
+	}
+	if hasYielded {
+		m.exit.Do(func() { m.config.Exit(ExitFailed, markCopy(m.config.DataDir, twin.Finding).Error()) })
+	}
+	return hasYielded
+}
+
+// finish calls the former addresses until all members know the move.
+func (m *mover) finish(ctx context.Context, port *transport.Port, haveAllResponded func() bool) {
+	if len(m.current().From) == 0 {
+		return
+	}
 	var calls sync.WaitGroup
 	defer calls.Wait()
 	for isKnown := false; !isKnown; {
-		isKnown = n.haveAllResponded() // one more round lets their earlier rejections arrive
-		from := n.predecessors()
-		for _, address := range from {
-			calls.Go(func() { n.port.Dismiss(ctx, address, len(from)) })
+		isKnown = haveAllResponded() // one more round lets their earlier rejections arrive
+		if current := m.current(); current.IsAccepted {
+			for _, address := range current.From {
+				calls.Go(func() { port.Dismiss(ctx, address) })
+			}
 		}
 		select {
 		case <-time.After(transport.DismissInterval):
@@ -117,11 +154,11 @@ func (n *Node) finishMove(ctx context.Context) {
 			return
 		}
 	}
-	n.move.mu.Lock()
-	defer n.move.mu.Unlock()
-	n.move.move = move{}
-	if err := removeFile(filepath.Join(n.config.DataDir, moveFile)); err != nil {
-		n.config.Exit(ExitStorage, writeError(n.config.DataDir, err).Error())
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.move = move{}
+	if err := removeFile(m.path()); err != nil {
+		m.config.Exit(ExitStorage, writeError(m.config.DataDir, err).Error())
 	}
 }
 
@@ -133,18 +170,4 @@ func (n *Node) haveAllResponded() bool {
 		}
 	}
 	return true
-}
-
-// yieldToSuccessor ends the process, unless this node is the one that has moved last.
-func (n *Node) yieldToSuccessor(moves int, finding string) {
-	if moves > n.unknownMoves() {
-		n.exitAsCopy(finding)
-	}
-}
-
-// obeyMember ends the process after a member has found the original, unless that is a predecessor.
-func (n *Node) obeyMember(finding string) {
-	if !slices.ContainsFunc(n.predecessors(), func(address string) bool { return finding == transport.TwinFinding(address) }) {
-		n.exitAsCopy(finding)
-	}
 }

@@ -1,12 +1,15 @@
 package cluster
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/fastqueue/fastqueue/cluster/transport"
 )
 
 // exitList collects the addresses of the processes that have exited, and takes them off the network.
@@ -173,4 +176,87 @@ func TestStagingCopiesNeverEndTheirOriginals(t *testing.T) {
 			c.t.Errorf("production has the jobs %q of staging", got)
 		}
 	})
+}
+
+// The node goes home, with the spare's directory or on its own, and confirms jobs there. Then the spare machine boots.
+func TestNodeThatMovedBackOutlivesItsSpare(t *testing.T) {
+	t.Parallel()
+	for _, isCopiedHome := range []bool{true, false} {
+		moveBesideAbsentMember(t, func(c *virtualCluster, exits *exitList, spare int) {
+			time.Sleep(2 * time.Second)
+			c.stop(spare)
+			c.stop(1)
+			if isCopiedHome {
+				err := errors.Join(os.RemoveAll(c.nodes[1].dir), os.CopyFS(c.nodes[1].dir, os.DirFS(c.nodes[spare].dir)))
+				if err != nil {
+					c.t.Fatal(err)
+				}
+			}
+			c.restart(1)
+			time.Sleep(5 * time.Second) // an old directory must catch up first, or it could elect the absent member
+			c.network.heal(address(2))
+			time.Sleep(15 * time.Second) // all members know the address
+			c.crash(2)
+			c.sendUntilConfirmed(1)
+			c.crash(0) // only the node at home has the second job now
+			c.start(spare)
+			time.Sleep(3 * time.Second)
+			exits.want(c.t, "after the spare has booted", spare)
+			c.restart(2)
+			time.Sleep(15 * time.Second)
+			if got := c.receive(2, "q", 10, 0); len(got) < 2 {
+				c.t.Errorf("the queue has %q, want both confirmed jobs", got)
+			}
+		})
+	}
+}
+
+// The stale directory starts while the current one is down, and a member takes it for the node.
+func TestMemberCannotEndTheBetterLog(t *testing.T) {
+	t.Parallel()
+	moveBesideAbsentMember(t, func(c *virtualCluster, exits *exitList, moved int) {
+		c.stop(1)
+		c.network.heal(address(2))
+		time.Sleep(15 * time.Second) // all members know the move
+		c.sendUntilConfirmed(moved)
+		c.stop(moved)
+		c.crash(0)
+		c.restart(1)
+		c.nodes[1].replica.Load().Raft().Shutdown() // so it cannot catch up
+		time.Sleep(5 * time.Second)
+		if at, _ := c.nodes[2].address(c.nodes[1].ID()); at != address(1) {
+			c.t.Fatalf("the member expects the node at %s", at)
+		}
+		c.start(moved)
+		time.Sleep(10 * time.Second)
+		exits.want(c.t, "while a member prefers the stale directory")
+	})
+}
+
+func TestTwinWithoutAStanding(t *testing.T) {
+	t.Parallel()
+	settled, unaccepted, accepted := move{}, move{From: []string{"a"}}, move{From: []string{"a"}, IsAccepted: true}
+	for _, test := range []struct {
+		level               uint32
+		move                move
+		isDismissal, yields bool
+	}{
+		{7, settled, true, true},
+		{7, settled, false, true},
+		{7, accepted, false, false},
+		{8, settled, true, false},
+		{8, unaccepted, true, false},
+		{8, settled, false, false},
+		{8, unaccepted, false, true},
+	} {
+		hasExited := false
+		m := mover{
+			config:   &Config{DataDir: t.TempDir(), Exit: func(int, string) { hasExited = true }},
+			position: func() transport.Standing { return transport.Standing{Term: 1, Index: 1} },
+			level:    func() uint32 { return test.level }, move: test.move,
+		}
+		if m.meet(transport.Twin{IsCaller: test.isDismissal}); hasExited != test.yields {
+			t.Errorf("%+v: the process exits: %t", test, hasExited)
+		}
+	}
 }

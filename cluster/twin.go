@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/fastqueue/fastqueue/cluster/replica"
@@ -42,7 +43,7 @@ const addressFile = "cluster-address"
 // a cluster's only node has nobody to harm, so it may run.
 //
 // The node looks only once. After the members have accepted it, it may have confirmed writes that
-// a process at its former address lacks, so that process is the one that must go (see move.go).
+// a process at its former address lacks, so from then on the logs decide (see move.go).
 func (n *Node) lookForOriginal(r *replica.Replica) error {
 	path, current := filepath.Join(n.config.DataDir, addressFile), n.config.AdvertiseCluster
 	recorded, _ := os.ReadFile(path) // the first start finds none
@@ -57,18 +58,13 @@ func (n *Node) lookForOriginal(r *replica.Replica) error {
 			return markCopy(n.config.DataDir, finding)
 		}
 	}
-	if err := n.loadMove(r, former); err != nil {
+	if err := n.mover.load(former, slices.Concat(r.FSM().Members(), n.members())); err != nil {
 		return err
 	}
 	if string(recorded) == current {
 		return nil
 	}
 	return writeError(n.config.DataDir, WriteFile(path, []byte(current)))
-}
-
-// exitAsCopy marks the data directory and ends the process.
-func (n *Node) exitAsCopy(finding string) {
-	n.copyExit.Do(func() { n.config.Exit(ExitFailed, markCopy(n.config.DataDir, finding).Error()) })
 }
 
 // responds reports whether a member has responded lately, and has not ended since. The call to a

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strconv"
 	"sync/atomic"
 	"time"
 
@@ -269,6 +270,21 @@ func (r *Replica) Term() uint64 { return r.raft.CurrentTerm() }
 
 // LastIndex returns the last index of the log.
 func (r *Replica) LastIndex() uint64 { return r.raft.LastIndex() }
+
+// LastEntry returns the term and the index of the last entry in the log or the snapshot.
+func (r *Replica) LastEntry() transport.Standing {
+	stats := r.raft.Stats() // the library has no other way to read these terms
+	read := func(name string) (s transport.Standing) {
+		s.Term, _ = strconv.ParseUint(stats[name+"_term"], 10, 64)
+		s.Index, _ = strconv.ParseUint(stats[name+"_index"], 10, 64)
+		return s
+	}
+	log, snapshot := read("last_log"), read("last_snapshot")
+	if snapshot.Index > log.Index {
+		return snapshot
+	}
+	return log
+}
 
 // WrittenIndex returns the last index that is on this node's disk.
 func (r *Replica) WrittenIndex() uint64 { return min(r.raft.LastIndex(), r.logs.written()) }

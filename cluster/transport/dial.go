@@ -33,11 +33,12 @@ func (p *Port) dialMember(ctx context.Context, id string, s service, timeout tim
 	if err != nil {
 		closeQuietly(raw)
 		p.forget(raw)
-		if r, ok := errors.AsType[*rejection](err); ok && r.code == answerCopy && p.opts.OnCopy != nil {
-			p.opts.OnCopy(r.text)
+		if r, ok := errors.AsType[*rejection](err); ok && r.code == answerCopy {
+			p.opts.OnTwin(Twin{Finding: r.text, Standing: r.standing})
 		}
 		return nil, fmt.Errorf("dial %s at %s: %w", id, raw.RemoteAddr(), err)
 	}
+	p.opts.OnMember(id, address)
 	return p.newMemberConn(conn, id), nil
 }
 

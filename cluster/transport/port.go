@@ -53,10 +53,12 @@ type Options struct {
 	// Undelivered receives the response of a Receive whose caller has gone, so that its messages
 	// can be returned. It must not block, and may be nil.
 	Undelivered func(target string, resp *clusterpb.Response)
-	// OnCopy is called when a member has found the original of this node. It may be nil.
-	OnCopy func(finding string)
-	// OnDismiss is called when another process with this node's key calls Dismiss. It may be nil.
-	OnDismiss func(moves int, finding string)
+	// Standing ranks this process among others with its key. It may be nil.
+	Standing func() Standing
+	// OnTwin decides whether this process yields to another one with its key. It may be nil.
+	OnTwin func(Twin) (hasYielded bool)
+	// OnMember is called before a connection is used, if the member has proved its key at that address. It may be nil.
+	OnMember func(id, address string)
 	// Responds reports whether a member still answers on its open connections. It may be nil.
 	Responds func(id string) bool
 	// JoinKeys returns the keys of the valid join tokens.
@@ -109,6 +111,15 @@ func Listen(addr string, o Options) (*Port, error) {
 	}
 	if o.Listen == nil {
 		o.Listen = net.Listen
+	}
+	if o.Standing == nil {
+		o.Standing = func() Standing { return Standing{} }
+	}
+	if o.OnTwin == nil {
+		o.OnTwin = func(Twin) bool { return false }
+	}
+	if o.OnMember == nil {
+		o.OnMember = func(string, string) {}
 	}
 	o.joinTimeout = cmp.Or(o.joinTimeout, joinTimeout)
 	certificate, err := selfSigned(o.Key)

@@ -13,7 +13,7 @@ import (
 //
 // and its answer:
 //
-//	magic "FQCA" | code 1 | text (length 1, bytes)
+//	magic "FQCA" | code 1 | text (length 1, bytes) | after answerCopy, the Standing of the other process if it is known
 //
 // Nothing of the service is sent before the answer has come, nor read before the preamble was accepted.
 const (
@@ -27,11 +27,12 @@ const (
 type service uint8
 
 const (
-	serviceRaft    service = 1
-	serviceRPC     service = 2
-	serviceJoin    service = 3
-	serviceAppend  service = 4 // only after both sides have agreed on framesProtocol
-	serviceDismiss service = 5 // between two processes with the same key, see Dismiss
+	serviceRaft     service = 1
+	serviceRPC      service = 2
+	serviceJoin     service = 3
+	serviceAppend   service = 4 // only after both sides have agreed on framesProtocol
+	serviceDismiss  service = 5 // between two processes with the same key, see Dismiss
+	serviceStanding service = 6 // a member asks for the Standing of a process
 )
 
 func (s service) String() string {
@@ -46,6 +47,8 @@ func (s service) String() string {
 		return "append"
 	case serviceDismiss:
 		return "dismiss"
+	case serviceStanding:
+		return "standing"
 	default:
 		return fmt.Sprintf("service %d", uint8(s))
 	}
@@ -121,7 +124,7 @@ const (
 	answerOK       = 0
 	answerRejected = 1
 	answerRemoved  = 2
-	answerCopy     = 3 // older nodes take it for answerRejected
+	answerCopy     = 3
 )
 
 // ErrRemoved means that the leader does not know a node as a member.
@@ -129,8 +132,9 @@ var ErrRemoved = errors.New("this node was removed from the cluster")
 
 // rejection is an answer other than OK.
 type rejection struct {
-	code byte
-	text string
+	code     byte
+	text     string
+	standing *Standing // of the process that a member prefers
 }
 
 func (r *rejection) Error() string { return r.text }
@@ -139,7 +143,7 @@ func (r *rejection) Error() string { return r.text }
 func (r *rejection) Is(target error) bool { return target == ErrRemoved && r.code == answerRemoved }
 
 func reject(format string, args ...any) *rejection {
-	return &rejection{answerRejected, fmt.Sprintf(format, args...)}
+	return &rejection{code: answerRejected, text: fmt.Sprintf(format, args...)}
 }
 
 // writeAnswer accepts the connection if r is nil.
@@ -151,6 +155,9 @@ func writeAnswer(w io.Writer, r *rejection) error {
 	b := append([]byte(answerMagic), code, byte(len(text)))
 	if _, err := w.Write(append(b, text...)); err != nil {
 		return fmt.Errorf("answer preamble: %w", err)
+	}
+	if r != nil && r.standing != nil {
+		tellStanding(w, *r.standing)
 	}
 	return nil
 }
@@ -168,8 +175,12 @@ func readAnswer(r io.Reader) error {
 	if err != nil {
 		return fmt.Errorf("read answer: %w", err)
 	}
-	if head[len(answerMagic)] != answerOK {
-		return &rejection{head[len(answerMagic)], text}
+	switch code := head[len(answerMagic)]; code {
+	case answerOK:
+		return nil
+	case answerCopy:
+		return &rejection{code: code, text: text, standing: readStanding(r)}
+	default:
+		return &rejection{code: code, text: text}
 	}
-	return nil
 }

@@ -27,6 +27,12 @@ func (p *Port) serve(raw net.Conn) {
 		p.forget(raw)
 		return
 	}
+	if pre.service == serviceStanding { // the caller can be a copy, so its process stays unknown
+		tellStanding(conn, p.opts.Standing())
+		closeQuietly(conn)
+		p.forget(raw)
+		return
+	}
 	if pre.service != serviceJoin { // a joining node has not sent its proof yet
 		p.unidentified.remove(raw)
 	}
@@ -76,7 +82,7 @@ func (p *Port) check(conn *tls.Conn, pre preamble) *rejection {
 		return p.checkJoin(pre)
 	case serviceDismiss:
 		return p.checkSuccessor(conn)
-	case serviceRaft, serviceRPC, serviceAppend:
+	case serviceRaft, serviceRPC, serviceAppend, serviceStanding:
 	default:
 		return reject("%s is not known here", pre.service)
 	}
@@ -89,7 +95,7 @@ func (p *Port) check(conn *tls.Conn, pre preamble) *rejection {
 	}
 	p.identify(conn.NetConn(), remote{id: pre.sender})
 	if err := p.opts.Authorize(pre.sender); errors.Is(err, ErrRemoved) {
-		return &rejection{answerRemoved, err.Error()}
+		return &rejection{code: answerRemoved, text: err.Error()}
 	} else if err != nil {
 		return reject("%v", err)
 	}
@@ -102,6 +108,8 @@ func (p *Port) check(conn *tls.Conn, pre preamble) *rejection {
 		return reject("raft group %d is not served here", pre.group)
 	case pre.service == serviceRPC && p.opts.Handler == nil:
 		return reject("rpc is not served here")
+	case pre.service == serviceStanding:
+		return nil
 	}
 	return p.rejectCopy(conn, pre.sender)
 }

@@ -22,50 +22,57 @@ func processOf(conn *tls.Conn) string {
 	return ""
 }
 
-// processAt returns the process that has a member's key at an address, or "".
-func (p *Port) processAt(address, id string) (process string) {
+func (p *Port) isOwn(process string) bool { return process == string(p.certificate.Certificate[0]) }
+
+// twinAt returns the process that has the key of the same member at an address, or "". If that is
+// another process, it also asks for its standing.
+func (p *Port) twinAt(address string, of remote) (process string, standing *Standing) {
 	ctx, cancel := context.WithTimeout(p.ctx, twinTimeout)
 	defer cancel()
 	_ = p.probe(ctx, address, func(conn *tls.Conn) error { // after an error, nobody listens there
-		if provesID(conn.ConnectionState(), id) == nil {
+		if provesID(conn.ConnectionState(), of.id) == nil {
 			process = processOf(conn)
+		}
+		if process != "" && process != of.process && of.id != p.opts.ID {
+			standing = p.askStanding(conn, of.id)
 		}
 		return nil
 	})
-	return process
+	return process, standing
 }
 
-// TwinFinding describes a process with this node's key at an address.
-func TwinFinding(address string) string {
+func twinFinding(address string) string {
 	return "another process with this node's key runs at " + address
 }
 
 // FindTwin describes another process with this node's key at an address, or returns "".
 func (p *Port) FindTwin(address string) string {
-	found := p.processAt(address, p.opts.ID)
-	if found == "" || found == string(p.certificate.Certificate[0]) {
+	if found, _ := p.twinAt(address, remote{id: p.opts.ID}); found == "" || p.isOwn(found) {
 		return ""
 	}
-	return TwinFinding(address)
+	return twinFinding(address)
 }
 
-// rejectCopy rejects a new process of a member while another one runs at the member's address.
-// Otherwise the new process takes the member's place. A former one that was only frozen loses its
-// connections, and is rejected as a copy when it dials again.
+// rejectCopy rejects a new process of a member while another one runs at the member's address,
+// and tells it the standing of that one. Otherwise the new process takes the member's place. A
+// former one that was only frozen loses its connections, and is rejected when it dials again.
 func (p *Port) rejectCopy(conn *tls.Conn, id string) *rejection {
 	caller, address := remote{id, processOf(conn)}, p.addressOf(id)
 	if isKnown, _ := p.connsOf(caller); isKnown || address == "" {
 		return nil
 	}
-	found := p.processAt(address, id)
+	found, standing := p.twinAt(address, caller)
 	isKnown, others := p.connsOf(caller)
 	replaced, _ := p.replaced.Load(id)
 	switch {
 	case isKnown: // another of its connections was accepted during the probe
 	case found != "" && found != caller.process, len(others) > 0 && replaced == caller.process:
-		return &rejection{answerCopy, TwinFinding(address)}
+		return &rejection{code: answerCopy, text: twinFinding(address), standing: standing}
 	case found == "" && len(others) > 0 && p.opts.Responds != nil && p.opts.Responds(id):
 		return reject("another process with this node's key has just responded")
+	}
+	if found == caller.process {
+		p.opts.OnMember(id, address)
 	}
 	for c, process := range others {
 		p.replaced.Store(id, process)
