@@ -19,27 +19,62 @@ func (p *Port) dialMember(ctx context.Context, id string, s service, timeout tim
 		return nil, fmt.Errorf("dial %s: this node belongs to no cluster yet", id)
 	}
 	address := p.addressOf(id)
-	raw, err := p.dialAddress(ctx, address)
+	conn, err := p.connect(ctx, id, address)
 	if err != nil {
 		return nil, fmt.Errorf("dial %s: %w", id, err)
 	}
-	p.identify(raw, remote{id: id})
-	conn := tls.Client(raw, p.clientConfig(id))
 	pre := preamble{service: s, cluster: cluster, sender: p.opts.ID, receiver: id}
 	err = p.handshake(ctx, conn, pre)
 	if err == nil && p.addressOf(id) != address { // a frozen process has woken up: see rejectCopy
 		err = errors.New("the member has moved")
 	}
 	if err != nil {
-		closeQuietly(raw)
-		p.forget(raw)
+		p.discard(conn)
 		if r, ok := errors.AsType[*rejection](err); ok && r.code == answerCopy {
 			p.opts.OnTwin(Twin{Finding: r.text, Standing: r.standing})
 		}
-		return nil, fmt.Errorf("dial %s at %s: %w", id, raw.RemoteAddr(), err)
+		return nil, fmt.Errorf("dial %s at %s: %w", id, conn.RemoteAddr(), err)
 	}
+	p.ips.remember(id, address, conn.RemoteAddr(), true)
 	p.opts.OnMember(id, address)
 	return p.newMemberConn(conn, id), nil
+}
+
+// connect returns a connection on which a member has proved its key.
+func (p *Port) connect(ctx context.Context, id, address string) (*tls.Conn, error) {
+	byName := func(ctx context.Context) (*tls.Conn, error) { return p.connectAt(ctx, id, address) }
+	ip := p.ips.lookUp(id, address)
+	if ip == "" {
+		return byName(ctx)
+	}
+	byIP := func(ctx context.Context) (*tls.Conn, error) {
+		conn, err := p.connectAt(ctx, id, ip)
+		if err == nil && p.hasSuccessor(remote{id, processOf(conn)}) { // the name may lead to another machine by now
+			p.discard(conn)
+			return nil, fmt.Errorf("another process has taken the place of the one at %s", ip)
+		}
+		return conn, err
+	}
+	return connectDespiteDNS(ctx, byName, byIP, p.discard)
+}
+
+func (p *Port) connectAt(ctx context.Context, id, address string) (*tls.Conn, error) {
+	raw, err := p.dialAddress(ctx, address)
+	if err != nil {
+		return nil, err
+	}
+	p.identify(raw, remote{id: id})
+	conn := tls.Client(raw, p.clientConfig(id))
+	if err := withDeadline(ctx, conn, func() error { return conn.HandshakeContext(ctx) }); err != nil {
+		p.discard(conn)
+		return nil, fmt.Errorf("TLS handshake at %s: %w", raw.RemoteAddr(), err)
+	}
+	return conn, nil
+}
+
+func (p *Port) discard(conn *tls.Conn) {
+	closeQuietly(conn.NetConn())
+	p.forget(conn.NetConn())
 }
 
 // addressOf returns the address of a member, or "".

@@ -14,7 +14,7 @@
 // port can use join, so it has small limits. Both sides first prove that they know the join token.
 //
 // The package knows members by ID. It asks for the address of a member for each connection (Options.Addresses), so
-// addresses may change.
+// addresses may change. If DNS fails, it dials the IP address at which the member last answered (remembered.go).
 //
 // A Port owns its listener, all connections and all goroutines. Close ends them and waits. A link sends the calls to one
 // member and protects them with one mutex. The package decides nothing about members, leaders or retries.

@@ -94,6 +94,7 @@ type Port struct {
 	links  map[string]*link
 
 	calls sync.Pool // of *call
+	ips   ipBook
 
 	// replaced has the last process of each member that has lost its place, by node ID.
 	replaced sync.Map
@@ -263,6 +264,7 @@ func (p *Port) identify(c net.Conn, other remote) {
 
 // Forget closes the connections of former members, in both directions.
 func (p *Port) Forget(left func(id string) bool) {
+	p.ips.forget(left)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for c, other := range p.conns {

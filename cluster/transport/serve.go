@@ -36,6 +36,9 @@ func (p *Port) serve(raw net.Conn) {
 	if pre.service != serviceJoin { // a joining node has not sent its proof yet
 		p.unidentified.remove(raw)
 	}
+	if pre.service == serviceRPC {
+		p.ips.remember(pre.sender, p.addressOf(pre.sender), raw.RemoteAddr(), false)
+	}
 	p.dispatch(p.newMemberConn(conn, pre.sender), pre.service)
 }
 

@@ -25,7 +25,7 @@ func processOf(conn *tls.Conn) string {
 func (p *Port) isOwn(process string) bool { return process == string(p.certificate.Certificate[0]) }
 
 // twinAt returns the process that has the key of the same member at an address, or "". If that is
-// another process, it also asks for its standing.
+// another process, it also asks for its standing. It never uses a remembered IP address.
 func (p *Port) twinAt(address string, of remote) (process string, standing *Standing) {
 	ctx, cancel := context.WithTimeout(p.ctx, twinTimeout)
 	defer cancel()
@@ -80,6 +80,12 @@ func (p *Port) rejectCopy(conn *tls.Conn, id string) *rejection {
 		p.forget(c) // its owner may notice much later, for example in Raft's pool
 	}
 	return nil
+}
+
+// hasSuccessor reports whether this node talks to another process of the member, and not to this one.
+func (p *Port) hasSuccessor(process remote) bool {
+	isConnected, others := p.connsOf(process)
+	return !isConnected && len(others) > 0
 }
 
 // connsOf reports whether a process has a connection. It also returns the connections of other
