@@ -54,7 +54,7 @@ type Member struct {
 	Version           string  `json:"version"`
 	LastContactMs     int64   `json:"last_contact_ms"` // time since the last contact; -1: never
 	Up                bool    `json:"up"`              // it responds and is not stopping
-	Ready             bool    `json:"ready"`           // it is up, votes and has caught up
+	Ready             bool    `json:"ready"`           // it is up, votes, has caught up and reaches the other ready voters
 	LagSeconds        float64 `json:"lag_seconds"`     // age of the first entry that it has not applied yet
 	AppliedIndex      uint64  `json:"applied_index"`
 	DiskFree          uint64  `json:"disk_free"` // bytes
@@ -72,6 +72,8 @@ type Member struct {
 	Damaged bool `json:"damaged,omitzero"`
 	// WritesStalled says that it knows a leader, but its writes have failed for ten seconds.
 	WritesStalled bool `json:"writes_stalled,omitzero"`
+	// Unreachable names the voters that are up, but that it cannot reach.
+	Unreachable []string `json:"unreachable,omitempty"`
 }
 
 // Cluster returns the cluster as one node sees it. It needs no leader, but the data may be old.

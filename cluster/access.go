@@ -59,6 +59,7 @@ func (n *Node) forgetFormerMembers(r *replica.Replica) {
 	current := n.currentMembers(r)
 	gone := func(id string) bool { return !current[id] }
 	n.port.Forget(gone)
+	n.links.forget(gone)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	known := len(n.addresses)

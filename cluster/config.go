@@ -36,7 +36,8 @@ type Config struct {
 	Logger           hclog.Logger
 	DiskReserve      DiskReserve // zero: the larger of 5 % and 1 GiB
 	LevelDelay       time.Duration
-	Metrics          *Metrics // of this node only; may be nil
+	DrainTime        time.Duration // how long the node sends its clients away before it is removed
+	Metrics          *Metrics      // of this node only; may be nil
 	Backups          BackupSchedule
 
 	Exit    func(code int, reason string)                           // ends the process; returns only in tests

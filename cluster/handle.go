@@ -45,6 +45,14 @@ func (n *Node) Handle(ctx context.Context, sender string, req *clusterpb.Request
 		}
 		respond(&clusterpb.Response{Result: &clusterpb.Response_Status{Status: n.status(r)}})
 		return
+	case *clusterpb.Request_Drain:
+		go func() {
+			if sender == r.Leader() {
+				n.draining.forRemoval(ctx, n.config.DrainTime)
+			}
+			respond(&clusterpb.Response{Result: &clusterpb.Response_Drain{Drain: &clusterpb.DrainResult{}}})
+		}()
+		return
 	case *clusterpb.Request_Cancel:
 		n.cancelHeld(heldKey{ctx, op.Cancel})
 		return

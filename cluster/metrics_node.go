@@ -215,5 +215,5 @@ func (c *nodeCollector) collectMembers(out chan<- prometheus.Metric) {
 	}
 	gauge(out, descVoters, float64(voters))
 	gauge(out, descVotersUp, float64(up))
-	gauge(out, descTolerance, float64(max(0, up-(voters/2+1))))
+	gauge(out, descTolerance, float64(view.FailureTolerance()))
 }

@@ -43,6 +43,7 @@ func (n *Node) status(r *replica.Replica) *clusterpb.StatusResult {
 	s.DiskWriteP99Us = n.config.Metrics.replica.WriteP99().Microseconds()
 	s.DiskWriteMedianUs, s.DiskSlow = r.WriteMedian().Microseconds(), n.diskSlow.Load()
 	s.ReadWaitPercent = r.ReadWaitPercent()
+	s.Unreachable, s.Lags = n.links.broken(), n.lags.Load()
 	s.Damaged = r.FSM().Store().Damage() != nil
 	s.WritesStalled = r.WritesStalled() || n.writes.isFailing.Load() && s.LeaderId != ""
 	if r.Leadership() != nil { // it has applied the entries of all earlier terms
@@ -98,11 +99,14 @@ func (n *Node) poll(ctx context.Context, id string) *clusterpb.StatusResult {
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
 	asked := n.config.Wall()
-	resp, err := n.port.Call(ctx, id, &clusterpb.Request{Op: &clusterpb.Request_Status{Status: &clusterpb.Status{Sender: n.self()}}})
+	status := &clusterpb.Status{Sender: n.self(), Padding: pollPadding}
+	resp, err := n.port.Call(ctx, id, &clusterpb.Request{Op: &clusterpb.Request_Status{Status: status}})
 	if errors.Is(err, transport.ErrRemoved) {
 		n.setRemoved(true)
 	}
-	if err != nil || resp.GetStatus().GetMember().GetId() != id {
+	hasAnswered := err == nil && resp.GetStatus().GetMember().GetId() == id
+	n.links.record(id, hasAnswered)
+	if !hasAnswered {
 		return nil
 	}
 	s := resp.GetStatus()

@@ -31,15 +31,15 @@ func (n *Node) Ready() []string {
 
 // notFollowing returns the reasons why this node does not lead or follow a leader in its role.
 func (n *Node) notFollowing() []string {
+	if n.removed.Load() {
+		return []string{removedText}
+	}
 	if n.Draining() {
 		return []string{"the node is stopping"}
 	}
 	r := n.replica.Load()
 	if r == nil {
 		return []string{n.startupReason()}
-	}
-	if n.removed.Load() {
-		return []string{removedText}
 	}
 	if r.Leader() == "" {
 		if peers := n.foreignPeers(); len(peers) > 0 && n.isolated(r) {

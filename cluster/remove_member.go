@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/fastqueue/fastqueue/cluster/replica"
 
@@ -24,10 +25,7 @@ func (n *Node) removeMember(l *replica.Leadership, name string) *clusterpb.Respo
 	if len(leaving) == 0 {
 		return failed(errNoMember(name, c.Members))
 	}
-	up := map[string]bool{}
-	for _, m := range n.ClusterNow(ctx).Members {
-		up[m.ID] = m.Up
-	}
+	up := membersUp(n.ClusterNow(ctx))
 	if err := removalRisk(name, leaving, staying, up); err != nil {
 		return failed(err)
 	}
@@ -41,6 +39,15 @@ func (n *Node) removeMember(l *replica.Leadership, name string) *clusterpb.Respo
 		}
 		return failed(replica.NotLeader(name + " has transferred the leadership before its removal"))
 	}
+	if i := slices.IndexFunc(leaving, func(m replica.Member) bool { return m.Voter && up[m.ID] }); i >= 0 {
+		// Load balancers need time to notice that the node is not ready. A node that fails to answer is removed anyway.
+		draining, cancel := context.WithTimeout(r.Context(), maxRemovalDrain+time.Second)
+		defer cancel()
+		_, _ = n.port.Call(draining, leaving[i].ID, &clusterpb.Request{Op: &clusterpb.Request_Drain{Drain: &clusterpb.Drain{}}})
+		if err := removalRisk(name, leaving, staying, membersUp(n.ClusterNow(r.Context()))); err != nil {
+			return failed(err)
+		}
+	}
 	err := removeAll(leaving, func(id string) *fsm.Error {
 		n.log.Info("removing a member", "id", id)
 		n.config.step("remove")
@@ -51,6 +58,14 @@ func (n *Node) removeMember(l *replica.Leadership, name string) *clusterpb.Respo
 	}
 	n.config.step("removed")
 	return &clusterpb.Response{Result: &clusterpb.Response_RemoveMember{RemoveMember: &clusterpb.RemoveMemberResult{}}}
+}
+
+func membersUp(v View) map[string]bool {
+	up := map[string]bool{}
+	for _, m := range v.Members {
+		up[m.ID] = m.Up
+	}
+	return up
 }
 
 // removeAll removes the incarnations of a member. If one is removed and the next one fails, the

@@ -232,7 +232,7 @@ func TestRemovalDoesNotCountStoppingMember(t *testing.T) {
 		t := c.t
 		leader := c.leader()
 		stopping, other := (leader+1)%3, (leader+2)%3
-		c.nodes[stopping].drain()
+		c.nodes[stopping].draining.forShutdown()
 		ctx, cancel := context.WithTimeout(context.Background(), testDeadline)
 		defer cancel()
 		err := c.nodes[leader].RemoveMember(ctx, name(other))

@@ -42,9 +42,9 @@ func summary(v View) string {
 		if len(down) > 0 {
 			counted += " (" + enumerate(down) + " " + isOrAre(len(down)) + " down)"
 		}
-		spare := max(0, up-needed)
+		spare := v.FailureTolerance()
 		numbers := fmt.Sprintf("%s. You can lose %d node%s.", counted, spare, plural(spare))
-		degraded = degraded || len(down) > 0
+		degraded = degraded || len(down) > 0 || len(v.ReadinessProblems()) > 0 && !v.WritesStalled()
 		switch {
 		case degraded && v.WritesStalled(): // Monitors match the beginning, so a stall must not hide "Degraded."
 			s = append(s, "Degraded.", numbers, "Stalled.")
@@ -57,6 +57,7 @@ func summary(v View) string {
 		}
 	}
 	s = append(s, v.MemberProblems()...)
+	s = append(s, v.ReadinessProblems()...)
 	if len(v.ForeignPeers) > 0 {
 		s = append(s, v.PeerProblem())
 	} else if voters == 1 {

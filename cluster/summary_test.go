@@ -7,7 +7,7 @@ import (
 func TestSummary(t *testing.T) {
 	up := func(names ...string) (members []MemberView) {
 		for _, n := range names {
-			members = append(members, MemberView{Name: n, Voter: true, Up: true})
+			members = append(members, MemberView{Name: n, Voter: true, Up: true, Ready: true})
 		}
 		return members
 	}
@@ -17,10 +17,11 @@ func TestSummary(t *testing.T) {
 		}
 		return members
 	}
-	down := func(m *MemberView) { m.Up = false }
+	down := func(m *MemberView) { m.Up, m.Ready = false, false }
 	low := func(m *MemberView) { m.DiskLow = true }
-	stalled := func(m *MemberView) { m.WritesStalled = true }
-	learner := func(m *MemberView) { m.Voter = false }
+	stalled := func(m *MemberView) { m.WritesStalled, m.Ready = true, false }
+	learner := func(m *MemberView) { m.Voter, m.Ready = false, false }
+	behind := func(m *MemberView) { m.Ready = false }
 	for _, test := range []struct {
 		leader  string
 		members []MemberView
@@ -40,11 +41,12 @@ func TestSummary(t *testing.T) {
 		{"a", with(up("a", "b", "c"), low, 1), "Degraded. 3 of 3 voters up. You can lose 1 node. Disk low on b."},
 		{"a", with(up("a", "b", "c"), low, 1, 2), "Degraded. 3 of 3 voters up. You can lose 1 node. Disk low on b and c: the cluster rejects sends until most nodes have free space."},
 		{"a", with(with(up("a", "b", "c", "d"), learner, 3), low, 1, 3), "Degraded. 3 of 3 voters up. You can lose 1 node. Disk low on b and d."},
-		{"a", with(up("a", "b", "c"), stalled, 0), "Stalled. 3 of 3 voters up. You can lose 1 node. Writes through a have failed for ten seconds or more."},
+		{"a", with(up("a", "b", "c"), stalled, 0), "Stalled. 3 of 3 voters up. You can lose 0 nodes. Writes through a have failed for ten seconds or more."},
 		{"a", with(with(up("a", "b", "c"), down, 2), stalled, 0),
 			"Degraded. 2 of 3 voters up (c is down). You can lose 0 nodes. Stalled. Writes through a have failed for ten seconds or more."},
 		{"a", with(with(up("a", "b", "c"), low, 1), stalled, 0),
-			"Degraded. 3 of 3 voters up. You can lose 1 node. Stalled. Writes through a have failed for ten seconds or more. Disk low on b."},
+			"Degraded. 3 of 3 voters up. You can lose 0 nodes. Stalled. Writes through a have failed for ten seconds or more. Disk low on b."},
+		{"a", with(up("a", "b", "c"), behind, 1), "Degraded. 3 of 3 voters up. You can lose 0 nodes. b has not caught up with the leader."},
 		{"", nil, "Not in the cluster yet: this node does not know the members."},
 	} {
 		if got := summary(View{Leader: test.leader, Members: test.members}); got != test.want {

@@ -284,7 +284,7 @@ func TestDrainKeepsReceivedMessage(t *testing.T) {
 			ready, _ := c.nodes[leader].FSM().ReadyMessages("q")
 			return ready == 0
 		})
-		c.nodes[via].drain()
+		c.nodes[via].draining.forShutdown()
 		time.Sleep(time.Millisecond)
 		c.network.hold(address(leader), address(via), false)
 		if got := (<-result).GetReceive().GetDeliveries(); len(got) != 1 {
@@ -311,7 +311,7 @@ func TestLongPollSurvivesLeaderChanges(t *testing.T) {
 			c.await("the poll to wait at the second leader", waits)
 			time.Sleep(leaderWait + time.Second)
 			if drain {
-				c.nodes[via].drain()
+				c.nodes[via].draining.forShutdown()
 				if got := (<-result).GetReceive().GetDeliveries(); len(got) != 0 {
 					c.t.Errorf("received %v", got)
 				}

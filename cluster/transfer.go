@@ -107,14 +107,14 @@ func (n *Node) ask(ctx context.Context, id string) *clusterpb.StatusResult {
 // that is down may never end (hashicorp/raft#696).
 const transferPingTimeout = 200 * time.Millisecond
 
-// Draining reports whether the node is stopping.
-func (n *Node) Draining() bool { return n.draining.Err() != nil }
+// Draining reports whether the node is stopping, or is about to be removed.
+func (n *Node) Draining() bool { return n.draining.isOn() }
 
 // Drain prepares the node for Close. The node is no longer ready, long polls end, and a leader
 // transfers the leadership. The node still forwards requests. If it is elected again, call Drain
 // again.
 func (n *Node) Drain(ctx context.Context) {
-	n.drain()
+	n.draining.forShutdown()
 	r := n.replica.Load()
 	if r == nil {
 		return

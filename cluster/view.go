@@ -51,7 +51,7 @@ type MemberView struct {
 	Version           string  `json:"version"`
 	LastContactMs     int64   `json:"last_contact_ms"` // time since its last response; -1: never
 	Up                bool    `json:"up"`              // it responded within the last three seconds and is not stopping
-	Ready             bool    `json:"ready"`           // it is up, votes, knows the leader and has caught up
+	Ready             bool    `json:"ready"`           // it is up, votes, knows the leader, has caught up and reaches the other ready voters
 	LagSeconds        float64 `json:"lag_seconds"`     // age of the newest log entry that it has applied
 	AppliedIndex      uint64  `json:"applied_index"`
 	DiskFree          uint64  `json:"disk_free"`           // bytes; 0: unknown
@@ -69,6 +69,8 @@ type MemberView struct {
 	Damaged bool `json:"damaged,omitzero"`
 	// WritesStalled says that it knows a leader, but its writes have failed for ten seconds.
 	WritesStalled bool `json:"writes_stalled,omitzero"`
+	// Unreachable names the voters that are up, but that it cannot reach.
+	Unreachable []string `json:"unreachable,omitempty"`
 }
 
 // Cluster returns the cluster as this node sees it.
@@ -99,7 +101,7 @@ func (n *Node) viewSince(since time.Time) View {
 	for _, m := range n.members() {
 		names[m.Id] = MemberView{Name: m.Name, HTTP: m.HttpAddress, Cluster: m.ClusterAddress, Version: m.Version, Standby: m.Standby}
 	}
-	last := n.lastIndex(r)
+	last, unreachable := n.lastIndex(r), map[string][]string{}
 	for _, member := range r.Members() {
 		m := names[member.ID]
 		if m.Name == "" { // it has never responded
@@ -109,15 +111,17 @@ func (n *Node) viewSince(since time.Time) View {
 		if m.Leader {
 			v.Leader = m.Name
 		}
-		n.describe(r, &m, last, since)
+		unreachable[m.ID] = n.describe(r, &m, last, since)
 		if m.Leader {
 			m.LastContactMs, m.Lag, m.LagSeconds = v.LeaderLastContactMs, 0, 0
 			heard := time.Now().Add(-r.SinceLeader())
 			m.Up = m.Up || !m.Draining && !heard.Before(since)
+			m.Ready = m.Up && m.Voter && !m.WritesStalled
 		}
 		v.Members = append(v.Members, m)
 	}
 	sort.Slice(v.Members, func(i, j int) bool { return v.Members[i].ID < v.Members[j].ID })
+	markBrokenLinks(v.Members, unreachable)
 	v.Level, v.Paused = max(r.FSM().Level(), n.leaderLevel.Load()), r.FSM().Paused()
 	v.TimeAheadMs = timeAhead(r).Milliseconds()
 	v.ForeignPeers = n.foreignPeers()
@@ -146,8 +150,9 @@ func showHash(h fsm.Hash) StateHash {
 	return StateHash{Index: h.Index, Hash: fmt.Sprintf("%016x", h.Hash)}
 }
 
-// describe adds the last status of a member, or the current status of this node.
-func (n *Node) describe(r *replica.Replica, m *MemberView, last uint64, since time.Time) {
+// describe adds the last status of a member, or the current status of this node. It returns the IDs
+// of the members that this one cannot reach.
+func (n *Node) describe(r *replica.Replica, m *MemberView, last uint64, since time.Time) (unreachable []string) {
 	var s memberStatus
 	heard := m.ID == n.directory.ID
 	if heard {
@@ -160,13 +165,13 @@ func (n *Node) describe(r *replica.Replica, m *MemberView, last uint64, since ti
 	}
 	if !heard {
 		m.LastContactMs, m.Lag = -1, last
-		return
+		return nil
 	}
 	recent := !s.at.Before(since)
 	m.LastContactMs, m.Up = time.Since(s.at).Milliseconds(), recent && !s.Draining
 	m.AppliedIndex, m.Lag = s.AppliedIndex, last-min(last, s.AppliedIndex)
 	caughtUp := m.Lag <= promoteLag || n.progress.keepsUp(s.at, s.AppliedIndex) // a busy log grows by more while a status travels or waits
-	m.Ready = m.Up && m.Voter && s.LeaderId != "" && s.LeaderId == r.Leader() && caughtUp && !s.WritesStalled
+	m.Ready = m.Up && m.Voter && s.LeaderId != "" && s.LeaderId == r.Leader() && caughtUp && !s.Lags && !s.WritesStalled
 	m.DiskSlow, m.Damaged, m.WritesStalled = s.DiskSlow && recent, s.Damaged, s.WritesStalled && recent
 	m.WritesStalled = m.WritesStalled && s.LeaderId == r.Leader() // or else an election has ended it
 	seen := s.at
@@ -177,6 +182,7 @@ func (n *Node) describe(r *replica.Replica, m *MemberView, last uint64, since ti
 	m.DiskFree, m.DiskLow, m.Draining = s.DiskFree, s.DiskLow, s.Draining && recent // an old status says nothing
 	m.ClockDifferenceMs, m.PlainHTTP = s.clockMS, s.PlainHttp
 	m.Started, m.DiskWriteP99Ms = new(time.Unix((s.WallMs-s.UptimeMs)/1000, 0).UTC()), float64(s.DiskWriteP99Us)/1000
+	return s.Unreachable
 }
 
 // lastIndex returns the highest log index that this node knows of.

@@ -5261,7 +5261,7 @@ components:
           format: int64
           description: Milliseconds since the last contact with the node, or -1 if there was none.
         up: {type: boolean, description: Whether there was contact in the last three seconds and the node is not stopping.}
-        ready: {type: boolean, description: 'Whether the node is up, is a voter and has the latest log entries.'}
+        ready: {type: boolean, description: 'Whether the node is up, is a voter, has the latest log entries and reaches the other ready voters.'}
         lag_seconds: {type: number, description: The age of the newest log entry that the node has applied.}
         applied_index: {type: integer, format: int64, description: The newest log entry that the node has applied.}
         disk_free: {type: integer, format: int64, description: 'Free disk space in bytes, or 0 if it is not known.'}
@@ -5274,6 +5274,7 @@ components:
         disk_slow: {type: boolean, description: Present if the node's writes take several times as long as those of a majority.}
         damaged: {type: boolean, description: Present if a file of the node's state cannot be read.}
         writes_stalled: {type: boolean, description: "Present if the node knows a leader, but writes through the node have failed for ten seconds."}
+        unreachable: {type: array, items: {type: string}, description: "The voters that are up, but that the node cannot reach. Present if there are any."}
     StateHash:
       type: object
       required: [index, hash]

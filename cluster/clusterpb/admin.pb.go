@@ -29,6 +29,7 @@ const (
 type Status struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Sender        *fsmpb.Member          `protobuf:"bytes,1,opt,name=sender,proto3" json:"sender,omitempty"`
+	Padding       []byte                 `protobuf:"bytes,2,opt,name=padding,proto3" json:"padding,omitempty"` // see cluster/tolerance.go
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -70,6 +71,13 @@ func (x *Status) GetSender() *fsmpb.Member {
 	return nil
 }
 
+func (x *Status) GetPadding() []byte {
+	if x != nil {
+		return x.Padding
+	}
+	return nil
+}
+
 type StatusResult struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
 	Member         *fsmpb.Member          `protobuf:"bytes,1,opt,name=member,proto3" json:"member,omitempty"`
@@ -94,8 +102,11 @@ type StatusResult struct {
 	Damaged           bool   `protobuf:"varint,19,opt,name=damaged,proto3" json:"damaged,omitempty"`
 	WritesStalled     bool   `protobuf:"varint,20,opt,name=writes_stalled,json=writesStalled,proto3" json:"writes_stalled,omitempty"`
 	ReadWaitPercent   uint32 `protobuf:"varint,21,opt,name=read_wait_percent,json=readWaitPercent,proto3" json:"read_wait_percent,omitempty"` // share of the last ten seconds in which entries waited for slow reads
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// See cluster/tolerance.go.
+	Unreachable   []string `protobuf:"bytes,22,rep,name=unreachable,proto3" json:"unreachable,omitempty"` // IDs of the members whose polls fail
+	Lags          bool     `protobuf:"varint,23,opt,name=lags,proto3" json:"lags,omitempty"`              // its state lacks entries that the leader had one poll earlier
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *StatusResult) Reset() {
@@ -275,6 +286,20 @@ func (x *StatusResult) GetReadWaitPercent() uint32 {
 	return 0
 }
 
+func (x *StatusResult) GetUnreachable() []string {
+	if x != nil {
+		return x.Unreachable
+	}
+	return nil
+}
+
+func (x *StatusResult) GetLags() bool {
+	if x != nil {
+		return x.Lags
+	}
+	return false
+}
+
 // Membership is a Raft configuration with the addresses of its members.
 type Membership struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -409,6 +434,79 @@ func (*RemoveMemberResult) Descriptor() ([]byte, []int) {
 	return file_cluster_clusterpb_admin_proto_rawDescGZIP(), []int{4}
 }
 
+// Drain comes from the leader before it removes the member. The response follows after the drain time.
+type Drain struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Drain) Reset() {
+	*x = Drain{}
+	mi := &file_cluster_clusterpb_admin_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Drain) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Drain) ProtoMessage() {}
+
+func (x *Drain) ProtoReflect() protoreflect.Message {
+	mi := &file_cluster_clusterpb_admin_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Drain.ProtoReflect.Descriptor instead.
+func (*Drain) Descriptor() ([]byte, []int) {
+	return file_cluster_clusterpb_admin_proto_rawDescGZIP(), []int{5}
+}
+
+type DrainResult struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DrainResult) Reset() {
+	*x = DrainResult{}
+	mi := &file_cluster_clusterpb_admin_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DrainResult) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DrainResult) ProtoMessage() {}
+
+func (x *DrainResult) ProtoReflect() protoreflect.Message {
+	mi := &file_cluster_clusterpb_admin_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DrainResult.ProtoReflect.Descriptor instead.
+func (*DrainResult) Descriptor() ([]byte, []int) {
+	return file_cluster_clusterpb_admin_proto_rawDescGZIP(), []int{6}
+}
+
 // Transfer transfers the leadership.
 type Transfer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -419,7 +517,7 @@ type Transfer struct {
 
 func (x *Transfer) Reset() {
 	*x = Transfer{}
-	mi := &file_cluster_clusterpb_admin_proto_msgTypes[5]
+	mi := &file_cluster_clusterpb_admin_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -431,7 +529,7 @@ func (x *Transfer) String() string {
 func (*Transfer) ProtoMessage() {}
 
 func (x *Transfer) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_clusterpb_admin_proto_msgTypes[5]
+	mi := &file_cluster_clusterpb_admin_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -444,7 +542,7 @@ func (x *Transfer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Transfer.ProtoReflect.Descriptor instead.
 func (*Transfer) Descriptor() ([]byte, []int) {
-	return file_cluster_clusterpb_admin_proto_rawDescGZIP(), []int{5}
+	return file_cluster_clusterpb_admin_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Transfer) GetName() string {
@@ -463,7 +561,7 @@ type TransferResult struct {
 
 func (x *TransferResult) Reset() {
 	*x = TransferResult{}
-	mi := &file_cluster_clusterpb_admin_proto_msgTypes[6]
+	mi := &file_cluster_clusterpb_admin_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -475,7 +573,7 @@ func (x *TransferResult) String() string {
 func (*TransferResult) ProtoMessage() {}
 
 func (x *TransferResult) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_clusterpb_admin_proto_msgTypes[6]
+	mi := &file_cluster_clusterpb_admin_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -488,7 +586,7 @@ func (x *TransferResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferResult.ProtoReflect.Descriptor instead.
 func (*TransferResult) Descriptor() ([]byte, []int) {
-	return file_cluster_clusterpb_admin_proto_rawDescGZIP(), []int{6}
+	return file_cluster_clusterpb_admin_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *TransferResult) GetLeader() string {
@@ -508,7 +606,7 @@ type ReplicaHash struct {
 
 func (x *ReplicaHash) Reset() {
 	*x = ReplicaHash{}
-	mi := &file_cluster_clusterpb_admin_proto_msgTypes[7]
+	mi := &file_cluster_clusterpb_admin_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -520,7 +618,7 @@ func (x *ReplicaHash) String() string {
 func (*ReplicaHash) ProtoMessage() {}
 
 func (x *ReplicaHash) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_clusterpb_admin_proto_msgTypes[7]
+	mi := &file_cluster_clusterpb_admin_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -533,7 +631,7 @@ func (x *ReplicaHash) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplicaHash.ProtoReflect.Descriptor instead.
 func (*ReplicaHash) Descriptor() ([]byte, []int) {
-	return file_cluster_clusterpb_admin_proto_rawDescGZIP(), []int{7}
+	return file_cluster_clusterpb_admin_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ReplicaHash) GetIndex() uint64 {
@@ -561,7 +659,7 @@ type Admit struct {
 
 func (x *Admit) Reset() {
 	*x = Admit{}
-	mi := &file_cluster_clusterpb_admin_proto_msgTypes[8]
+	mi := &file_cluster_clusterpb_admin_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -573,7 +671,7 @@ func (x *Admit) String() string {
 func (*Admit) ProtoMessage() {}
 
 func (x *Admit) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_clusterpb_admin_proto_msgTypes[8]
+	mi := &file_cluster_clusterpb_admin_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -586,7 +684,7 @@ func (x *Admit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Admit.ProtoReflect.Descriptor instead.
 func (*Admit) Descriptor() ([]byte, []int) {
-	return file_cluster_clusterpb_admin_proto_rawDescGZIP(), []int{8}
+	return file_cluster_clusterpb_admin_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Admit) GetMember() *fsmpb.Member {
@@ -612,7 +710,7 @@ type AdmitResult struct {
 
 func (x *AdmitResult) Reset() {
 	*x = AdmitResult{}
-	mi := &file_cluster_clusterpb_admin_proto_msgTypes[9]
+	mi := &file_cluster_clusterpb_admin_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -624,7 +722,7 @@ func (x *AdmitResult) String() string {
 func (*AdmitResult) ProtoMessage() {}
 
 func (x *AdmitResult) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_clusterpb_admin_proto_msgTypes[9]
+	mi := &file_cluster_clusterpb_admin_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -637,7 +735,7 @@ func (x *AdmitResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdmitResult.ProtoReflect.Descriptor instead.
 func (*AdmitResult) Descriptor() ([]byte, []int) {
-	return file_cluster_clusterpb_admin_proto_rawDescGZIP(), []int{9}
+	return file_cluster_clusterpb_admin_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *AdmitResult) GetMembership() *Membership {
@@ -657,7 +755,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_cluster_clusterpb_admin_proto_msgTypes[10]
+	mi := &file_cluster_clusterpb_admin_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -669,7 +767,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_clusterpb_admin_proto_msgTypes[10]
+	mi := &file_cluster_clusterpb_admin_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -682,7 +780,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_cluster_clusterpb_admin_proto_rawDescGZIP(), []int{10}
+	return file_cluster_clusterpb_admin_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *JoinRequest) GetProof() []byte {
@@ -712,7 +810,7 @@ type JoinResponse struct {
 
 func (x *JoinResponse) Reset() {
 	*x = JoinResponse{}
-	mi := &file_cluster_clusterpb_admin_proto_msgTypes[11]
+	mi := &file_cluster_clusterpb_admin_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -724,7 +822,7 @@ func (x *JoinResponse) String() string {
 func (*JoinResponse) ProtoMessage() {}
 
 func (x *JoinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_clusterpb_admin_proto_msgTypes[11]
+	mi := &file_cluster_clusterpb_admin_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -737,7 +835,7 @@ func (x *JoinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
 func (*JoinResponse) Descriptor() ([]byte, []int) {
-	return file_cluster_clusterpb_admin_proto_rawDescGZIP(), []int{11}
+	return file_cluster_clusterpb_admin_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *JoinResponse) GetRefusal() string {
@@ -788,7 +886,7 @@ type ListWorkers struct {
 
 func (x *ListWorkers) Reset() {
 	*x = ListWorkers{}
-	mi := &file_cluster_clusterpb_admin_proto_msgTypes[12]
+	mi := &file_cluster_clusterpb_admin_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -800,7 +898,7 @@ func (x *ListWorkers) String() string {
 func (*ListWorkers) ProtoMessage() {}
 
 func (x *ListWorkers) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_clusterpb_admin_proto_msgTypes[12]
+	mi := &file_cluster_clusterpb_admin_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -813,7 +911,7 @@ func (x *ListWorkers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListWorkers.ProtoReflect.Descriptor instead.
 func (*ListWorkers) Descriptor() ([]byte, []int) {
-	return file_cluster_clusterpb_admin_proto_rawDescGZIP(), []int{12}
+	return file_cluster_clusterpb_admin_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ListWorkers) GetQueue() string {
@@ -855,7 +953,7 @@ type ListWorkersResult struct {
 
 func (x *ListWorkersResult) Reset() {
 	*x = ListWorkersResult{}
-	mi := &file_cluster_clusterpb_admin_proto_msgTypes[13]
+	mi := &file_cluster_clusterpb_admin_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -867,7 +965,7 @@ func (x *ListWorkersResult) String() string {
 func (*ListWorkersResult) ProtoMessage() {}
 
 func (x *ListWorkersResult) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_clusterpb_admin_proto_msgTypes[13]
+	mi := &file_cluster_clusterpb_admin_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -880,7 +978,7 @@ func (x *ListWorkersResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListWorkersResult.ProtoReflect.Descriptor instead.
 func (*ListWorkersResult) Descriptor() ([]byte, []int) {
-	return file_cluster_clusterpb_admin_proto_rawDescGZIP(), []int{13}
+	return file_cluster_clusterpb_admin_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ListWorkersResult) GetWorkers() []*Worker {
@@ -924,7 +1022,7 @@ type Worker struct {
 
 func (x *Worker) Reset() {
 	*x = Worker{}
-	mi := &file_cluster_clusterpb_admin_proto_msgTypes[14]
+	mi := &file_cluster_clusterpb_admin_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -936,7 +1034,7 @@ func (x *Worker) String() string {
 func (*Worker) ProtoMessage() {}
 
 func (x *Worker) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_clusterpb_admin_proto_msgTypes[14]
+	mi := &file_cluster_clusterpb_admin_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -949,7 +1047,7 @@ func (x *Worker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Worker.ProtoReflect.Descriptor instead.
 func (*Worker) Descriptor() ([]byte, []int) {
-	return file_cluster_clusterpb_admin_proto_rawDescGZIP(), []int{14}
+	return file_cluster_clusterpb_admin_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Worker) GetId() string {
@@ -1038,7 +1136,7 @@ type ListCallers struct {
 
 func (x *ListCallers) Reset() {
 	*x = ListCallers{}
-	mi := &file_cluster_clusterpb_admin_proto_msgTypes[15]
+	mi := &file_cluster_clusterpb_admin_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1050,7 +1148,7 @@ func (x *ListCallers) String() string {
 func (*ListCallers) ProtoMessage() {}
 
 func (x *ListCallers) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_clusterpb_admin_proto_msgTypes[15]
+	mi := &file_cluster_clusterpb_admin_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1063,7 +1161,7 @@ func (x *ListCallers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCallers.ProtoReflect.Descriptor instead.
 func (*ListCallers) Descriptor() ([]byte, []int) {
-	return file_cluster_clusterpb_admin_proto_rawDescGZIP(), []int{15}
+	return file_cluster_clusterpb_admin_proto_rawDescGZIP(), []int{17}
 }
 
 type ListCallersResult struct {
@@ -1075,7 +1173,7 @@ type ListCallersResult struct {
 
 func (x *ListCallersResult) Reset() {
 	*x = ListCallersResult{}
-	mi := &file_cluster_clusterpb_admin_proto_msgTypes[16]
+	mi := &file_cluster_clusterpb_admin_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1087,7 +1185,7 @@ func (x *ListCallersResult) String() string {
 func (*ListCallersResult) ProtoMessage() {}
 
 func (x *ListCallersResult) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_clusterpb_admin_proto_msgTypes[16]
+	mi := &file_cluster_clusterpb_admin_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1100,7 +1198,7 @@ func (x *ListCallersResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCallersResult.ProtoReflect.Descriptor instead.
 func (*ListCallersResult) Descriptor() ([]byte, []int) {
-	return file_cluster_clusterpb_admin_proto_rawDescGZIP(), []int{16}
+	return file_cluster_clusterpb_admin_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ListCallersResult) GetCallers() []*CallerUsage {
@@ -1126,7 +1224,7 @@ type CallerUsage struct {
 
 func (x *CallerUsage) Reset() {
 	*x = CallerUsage{}
-	mi := &file_cluster_clusterpb_admin_proto_msgTypes[17]
+	mi := &file_cluster_clusterpb_admin_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1138,7 +1236,7 @@ func (x *CallerUsage) String() string {
 func (*CallerUsage) ProtoMessage() {}
 
 func (x *CallerUsage) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_clusterpb_admin_proto_msgTypes[17]
+	mi := &file_cluster_clusterpb_admin_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1151,7 +1249,7 @@ func (x *CallerUsage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallerUsage.ProtoReflect.Descriptor instead.
 func (*CallerUsage) Descriptor() ([]byte, []int) {
-	return file_cluster_clusterpb_admin_proto_rawDescGZIP(), []int{17}
+	return file_cluster_clusterpb_admin_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *CallerUsage) GetId() uint64 {
@@ -1207,9 +1305,10 @@ var File_cluster_clusterpb_admin_proto protoreflect.FileDescriptor
 
 const file_cluster_clusterpb_admin_proto_rawDesc = "" +
 	"\n" +
-	"\x1dcluster/clusterpb/admin.proto\x12\x17fastqueue.cluster.admin\x1a\x15fsm/fsmpb/admin.proto\x1a\x17fsm/fsmpb/message.proto\"=\n" +
+	"\x1dcluster/clusterpb/admin.proto\x12\x17fastqueue.cluster.admin\x1a\x15fsm/fsmpb/admin.proto\x1a\x17fsm/fsmpb/message.proto\"W\n" +
 	"\x06Status\x123\n" +
-	"\x06sender\x18\x01 \x01(\v2\x1b.fastqueue.fsm.admin.MemberR\x06sender\"\x83\x06\n" +
+	"\x06sender\x18\x01 \x01(\v2\x1b.fastqueue.fsm.admin.MemberR\x06sender\x12\x18\n" +
+	"\apadding\x18\x02 \x01(\fR\apadding\"\xb9\x06\n" +
 	"\fStatusResult\x123\n" +
 	"\x06member\x18\x01 \x01(\v2\x1b.fastqueue.fsm.admin.MemberR\x06member\x12\x1b\n" +
 	"\tleader_id\x18\x02 \x01(\tR\bleaderId\x12\x12\n" +
@@ -1236,14 +1335,18 @@ const file_cluster_clusterpb_admin_proto_rawDesc = "" +
 	"\tdisk_slow\x18\x12 \x01(\bR\bdiskSlow\x12\x18\n" +
 	"\adamaged\x18\x13 \x01(\bR\adamaged\x12%\n" +
 	"\x0ewrites_stalled\x18\x14 \x01(\bR\rwritesStalled\x12*\n" +
-	"\x11read_wait_percent\x18\x15 \x01(\rR\x0freadWaitPercent\"Y\n" +
+	"\x11read_wait_percent\x18\x15 \x01(\rR\x0freadWaitPercent\x12 \n" +
+	"\vunreachable\x18\x16 \x03(\tR\vunreachable\x12\x12\n" +
+	"\x04lags\x18\x17 \x01(\bR\x04lags\"Y\n" +
 	"\n" +
 	"Membership\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x125\n" +
 	"\amembers\x18\x02 \x03(\v2\x1b.fastqueue.fsm.admin.MemberR\amembers\"\"\n" +
 	"\fRemoveMember\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"\x14\n" +
-	"\x12RemoveMemberResult\"\x1e\n" +
+	"\x12RemoveMemberResult\"\a\n" +
+	"\x05Drain\"\r\n" +
+	"\vDrainResult\"\x1e\n" +
 	"\bTransfer\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"(\n" +
 	"\x0eTransferResult\x12\x16\n" +
@@ -1322,42 +1425,44 @@ func file_cluster_clusterpb_admin_proto_rawDescGZIP() []byte {
 	return file_cluster_clusterpb_admin_proto_rawDescData
 }
 
-var file_cluster_clusterpb_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 18)
+var file_cluster_clusterpb_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
 var file_cluster_clusterpb_admin_proto_goTypes = []any{
 	(*Status)(nil),             // 0: fastqueue.cluster.admin.Status
 	(*StatusResult)(nil),       // 1: fastqueue.cluster.admin.StatusResult
 	(*Membership)(nil),         // 2: fastqueue.cluster.admin.Membership
 	(*RemoveMember)(nil),       // 3: fastqueue.cluster.admin.RemoveMember
 	(*RemoveMemberResult)(nil), // 4: fastqueue.cluster.admin.RemoveMemberResult
-	(*Transfer)(nil),           // 5: fastqueue.cluster.admin.Transfer
-	(*TransferResult)(nil),     // 6: fastqueue.cluster.admin.TransferResult
-	(*ReplicaHash)(nil),        // 7: fastqueue.cluster.admin.ReplicaHash
-	(*Admit)(nil),              // 8: fastqueue.cluster.admin.Admit
-	(*AdmitResult)(nil),        // 9: fastqueue.cluster.admin.AdmitResult
-	(*JoinRequest)(nil),        // 10: fastqueue.cluster.admin.JoinRequest
-	(*JoinResponse)(nil),       // 11: fastqueue.cluster.admin.JoinResponse
-	(*ListWorkers)(nil),        // 12: fastqueue.cluster.admin.ListWorkers
-	(*ListWorkersResult)(nil),  // 13: fastqueue.cluster.admin.ListWorkersResult
-	(*Worker)(nil),             // 14: fastqueue.cluster.admin.Worker
-	(*ListCallers)(nil),        // 15: fastqueue.cluster.admin.ListCallers
-	(*ListCallersResult)(nil),  // 16: fastqueue.cluster.admin.ListCallersResult
-	(*CallerUsage)(nil),        // 17: fastqueue.cluster.admin.CallerUsage
-	(*fsmpb.Member)(nil),       // 18: fastqueue.fsm.admin.Member
-	(*fsmpb.Right)(nil),        // 19: fastqueue.fsm.Right
+	(*Drain)(nil),              // 5: fastqueue.cluster.admin.Drain
+	(*DrainResult)(nil),        // 6: fastqueue.cluster.admin.DrainResult
+	(*Transfer)(nil),           // 7: fastqueue.cluster.admin.Transfer
+	(*TransferResult)(nil),     // 8: fastqueue.cluster.admin.TransferResult
+	(*ReplicaHash)(nil),        // 9: fastqueue.cluster.admin.ReplicaHash
+	(*Admit)(nil),              // 10: fastqueue.cluster.admin.Admit
+	(*AdmitResult)(nil),        // 11: fastqueue.cluster.admin.AdmitResult
+	(*JoinRequest)(nil),        // 12: fastqueue.cluster.admin.JoinRequest
+	(*JoinResponse)(nil),       // 13: fastqueue.cluster.admin.JoinResponse
+	(*ListWorkers)(nil),        // 14: fastqueue.cluster.admin.ListWorkers
+	(*ListWorkersResult)(nil),  // 15: fastqueue.cluster.admin.ListWorkersResult
+	(*Worker)(nil),             // 16: fastqueue.cluster.admin.Worker
+	(*ListCallers)(nil),        // 17: fastqueue.cluster.admin.ListCallers
+	(*ListCallersResult)(nil),  // 18: fastqueue.cluster.admin.ListCallersResult
+	(*CallerUsage)(nil),        // 19: fastqueue.cluster.admin.CallerUsage
+	(*fsmpb.Member)(nil),       // 20: fastqueue.fsm.admin.Member
+	(*fsmpb.Right)(nil),        // 21: fastqueue.fsm.Right
 }
 var file_cluster_clusterpb_admin_proto_depIdxs = []int32{
-	18, // 0: fastqueue.cluster.admin.Status.sender:type_name -> fastqueue.fsm.admin.Member
-	18, // 1: fastqueue.cluster.admin.StatusResult.member:type_name -> fastqueue.fsm.admin.Member
-	7,  // 2: fastqueue.cluster.admin.StatusResult.hashes:type_name -> fastqueue.cluster.admin.ReplicaHash
+	20, // 0: fastqueue.cluster.admin.Status.sender:type_name -> fastqueue.fsm.admin.Member
+	20, // 1: fastqueue.cluster.admin.StatusResult.member:type_name -> fastqueue.fsm.admin.Member
+	9,  // 2: fastqueue.cluster.admin.StatusResult.hashes:type_name -> fastqueue.cluster.admin.ReplicaHash
 	2,  // 3: fastqueue.cluster.admin.StatusResult.membership:type_name -> fastqueue.cluster.admin.Membership
-	18, // 4: fastqueue.cluster.admin.Membership.members:type_name -> fastqueue.fsm.admin.Member
-	18, // 5: fastqueue.cluster.admin.Admit.member:type_name -> fastqueue.fsm.admin.Member
+	20, // 4: fastqueue.cluster.admin.Membership.members:type_name -> fastqueue.fsm.admin.Member
+	20, // 5: fastqueue.cluster.admin.Admit.member:type_name -> fastqueue.fsm.admin.Member
 	2,  // 6: fastqueue.cluster.admin.AdmitResult.membership:type_name -> fastqueue.cluster.admin.Membership
-	18, // 7: fastqueue.cluster.admin.JoinRequest.member:type_name -> fastqueue.fsm.admin.Member
+	20, // 7: fastqueue.cluster.admin.JoinRequest.member:type_name -> fastqueue.fsm.admin.Member
 	2,  // 8: fastqueue.cluster.admin.JoinResponse.membership:type_name -> fastqueue.cluster.admin.Membership
-	19, // 9: fastqueue.cluster.admin.ListWorkers.can:type_name -> fastqueue.fsm.Right
-	14, // 10: fastqueue.cluster.admin.ListWorkersResult.workers:type_name -> fastqueue.cluster.admin.Worker
-	17, // 11: fastqueue.cluster.admin.ListCallersResult.callers:type_name -> fastqueue.cluster.admin.CallerUsage
+	21, // 9: fastqueue.cluster.admin.ListWorkers.can:type_name -> fastqueue.fsm.Right
+	16, // 10: fastqueue.cluster.admin.ListWorkersResult.workers:type_name -> fastqueue.cluster.admin.Worker
+	19, // 11: fastqueue.cluster.admin.ListCallersResult.callers:type_name -> fastqueue.cluster.admin.CallerUsage
 	12, // [12:12] is the sub-list for method output_type
 	12, // [12:12] is the sub-list for method input_type
 	12, // [12:12] is the sub-list for extension type_name
@@ -1376,7 +1481,7 @@ func file_cluster_clusterpb_admin_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_cluster_clusterpb_admin_proto_rawDesc), len(file_cluster_clusterpb_admin_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   18,
+			NumMessages:   20,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -134,6 +134,7 @@ type Request struct {
 	//	*Request_ListWorkers
 	//	*Request_Wait
 	//	*Request_ListCallers
+	//	*Request_Drain
 	Op            isRequest_Op `protobuf_oneof:"op"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -312,6 +313,15 @@ func (x *Request) GetListCallers() *ListCallers {
 	return nil
 }
 
+func (x *Request) GetDrain() *Drain {
+	if x != nil {
+		if x, ok := x.Op.(*Request_Drain); ok {
+			return x.Drain
+		}
+	}
+	return nil
+}
+
 type isRequest_Op interface {
 	isRequest_Op()
 }
@@ -364,6 +374,10 @@ type Request_ListCallers struct {
 	ListCallers *ListCallers `protobuf:"bytes,25,opt,name=list_callers,json=listCallers,proto3,oneof"`
 }
 
+type Request_Drain struct {
+	Drain *Drain `protobuf:"bytes,26,opt,name=drain,proto3,oneof"`
+}
+
 func (*Request_Propose) isRequest_Op() {}
 
 func (*Request_Receive) isRequest_Op() {}
@@ -388,6 +402,8 @@ func (*Request_Wait) isRequest_Op() {}
 
 func (*Request_ListCallers) isRequest_Op() {}
 
+func (*Request_Drain) isRequest_Op() {}
+
 type Response struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -406,6 +422,7 @@ type Response struct {
 	//	*Response_ListWorkers
 	//	*Response_Failure
 	//	*Response_ListCallers
+	//	*Response_Drain
 	Result        isResponse_Result `protobuf_oneof:"result"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -568,6 +585,15 @@ func (x *Response) GetListCallers() *ListCallersResult {
 	return nil
 }
 
+func (x *Response) GetDrain() *DrainResult {
+	if x != nil {
+		if x, ok := x.Result.(*Response_Drain); ok {
+			return x.Drain
+		}
+	}
+	return nil
+}
+
 type isResponse_Result interface {
 	isResponse_Result()
 }
@@ -616,6 +642,10 @@ type Response_ListCallers struct {
 	ListCallers *ListCallersResult `protobuf:"bytes,25,opt,name=list_callers,json=listCallers,proto3,oneof"`
 }
 
+type Response_Drain struct {
+	Drain *DrainResult `protobuf:"bytes,26,opt,name=drain,proto3,oneof"`
+}
+
 func (*Response_Propose) isResponse_Result() {}
 
 func (*Response_Receive) isResponse_Result() {}
@@ -637,6 +667,8 @@ func (*Response_ListWorkers) isResponse_Result() {}
 func (*Response_Failure) isResponse_Result() {}
 
 func (*Response_ListCallers) isResponse_Result() {}
+
+func (*Response_Drain) isResponse_Result() {}
 
 // Lease has only durations, so the clocks of the two members need not agree.
 type Lease struct {
@@ -941,7 +973,7 @@ const file_cluster_clusterpb_peer_proto_rawDesc = "" +
 	"\fRequestFrame\x126\n" +
 	"\brequests\x18\x01 \x03(\v2\x1a.fastqueue.cluster.RequestR\brequests\"J\n" +
 	"\rResponseFrame\x129\n" +
-	"\tresponses\x18\x01 \x03(\v2\x1b.fastqueue.cluster.ResponseR\tresponses\"\xa0\x06\n" +
+	"\tresponses\x18\x01 \x03(\v2\x1b.fastqueue.cluster.ResponseR\tresponses\"\xd8\x06\n" +
 	"\aRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x1d\n" +
 	"\n" +
@@ -962,8 +994,9 @@ const file_cluster_clusterpb_peer_proto_rawDesc = "" +
 	"\btransfer\x18\x12 \x01(\v2!.fastqueue.cluster.admin.TransferH\x00R\btransfer\x12I\n" +
 	"\flist_workers\x18\x13 \x01(\v2$.fastqueue.cluster.admin.ListWorkersH\x00R\vlistWorkers\x120\n" +
 	"\x04wait\x18\x14 \x01(\v2\x1a.fastqueue.fsm.admin.QueryH\x00R\x04wait\x12I\n" +
-	"\flist_callers\x18\x19 \x01(\v2$.fastqueue.cluster.admin.ListCallersH\x00R\vlistCallersB\x04\n" +
-	"\x02op\"\xc1\x06\n" +
+	"\flist_callers\x18\x19 \x01(\v2$.fastqueue.cluster.admin.ListCallersH\x00R\vlistCallers\x126\n" +
+	"\x05drain\x18\x1a \x01(\v2\x1e.fastqueue.cluster.admin.DrainH\x00R\x05drainB\x04\n" +
+	"\x02op\"\xff\x06\n" +
 	"\bResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12.\n" +
 	"\x05lease\x18\x02 \x01(\v2\x18.fastqueue.cluster.LeaseR\x05lease\x12\x14\n" +
@@ -980,7 +1013,8 @@ const file_cluster_clusterpb_peer_proto_rawDesc = "" +
 	"\btransfer\x18\x11 \x01(\v2'.fastqueue.cluster.admin.TransferResultH\x00R\btransfer\x12O\n" +
 	"\flist_workers\x18\x12 \x01(\v2*.fastqueue.cluster.admin.ListWorkersResultH\x00R\vlistWorkers\x126\n" +
 	"\afailure\x18\x13 \x01(\v2\x1a.fastqueue.cluster.FailureH\x00R\afailure\x12O\n" +
-	"\flist_callers\x18\x19 \x01(\v2*.fastqueue.cluster.admin.ListCallersResultH\x00R\vlistCallersB\b\n" +
+	"\flist_callers\x18\x19 \x01(\v2*.fastqueue.cluster.admin.ListCallersResultH\x00R\vlistCallers\x12<\n" +
+	"\x05drain\x18\x1a \x01(\v2$.fastqueue.cluster.admin.DrainResultH\x00R\x05drainB\b\n" +
 	"\x06result\"C\n" +
 	"\x05Lease\x12\x1b\n" +
 	"\tlength_ms\x18\x01 \x01(\x03R\blengthMs\x12\x1d\n" +
@@ -1033,14 +1067,16 @@ var file_cluster_clusterpb_peer_proto_goTypes = []any{
 	(*Transfer)(nil),           // 13: fastqueue.cluster.admin.Transfer
 	(*ListWorkers)(nil),        // 14: fastqueue.cluster.admin.ListWorkers
 	(*ListCallers)(nil),        // 15: fastqueue.cluster.admin.ListCallers
-	(*fsmpb.Result)(nil),       // 16: fastqueue.fsm.Result
-	(*fsmpb.QueryResult)(nil),  // 17: fastqueue.fsm.admin.QueryResult
-	(*StatusResult)(nil),       // 18: fastqueue.cluster.admin.StatusResult
-	(*AdmitResult)(nil),        // 19: fastqueue.cluster.admin.AdmitResult
-	(*RemoveMemberResult)(nil), // 20: fastqueue.cluster.admin.RemoveMemberResult
-	(*TransferResult)(nil),     // 21: fastqueue.cluster.admin.TransferResult
-	(*ListWorkersResult)(nil),  // 22: fastqueue.cluster.admin.ListWorkersResult
-	(*ListCallersResult)(nil),  // 23: fastqueue.cluster.admin.ListCallersResult
+	(*Drain)(nil),              // 16: fastqueue.cluster.admin.Drain
+	(*fsmpb.Result)(nil),       // 17: fastqueue.fsm.Result
+	(*fsmpb.QueryResult)(nil),  // 18: fastqueue.fsm.admin.QueryResult
+	(*StatusResult)(nil),       // 19: fastqueue.cluster.admin.StatusResult
+	(*AdmitResult)(nil),        // 20: fastqueue.cluster.admin.AdmitResult
+	(*RemoveMemberResult)(nil), // 21: fastqueue.cluster.admin.RemoveMemberResult
+	(*TransferResult)(nil),     // 22: fastqueue.cluster.admin.TransferResult
+	(*ListWorkersResult)(nil),  // 23: fastqueue.cluster.admin.ListWorkersResult
+	(*ListCallersResult)(nil),  // 24: fastqueue.cluster.admin.ListCallersResult
+	(*DrainResult)(nil),        // 25: fastqueue.cluster.admin.DrainResult
 }
 var file_cluster_clusterpb_peer_proto_depIdxs = []int32{
 	2,  // 0: fastqueue.cluster.RequestFrame.requests:type_name -> fastqueue.cluster.Request
@@ -1055,23 +1091,25 @@ var file_cluster_clusterpb_peer_proto_depIdxs = []int32{
 	14, // 9: fastqueue.cluster.Request.list_workers:type_name -> fastqueue.cluster.admin.ListWorkers
 	9,  // 10: fastqueue.cluster.Request.wait:type_name -> fastqueue.fsm.admin.Query
 	15, // 11: fastqueue.cluster.Request.list_callers:type_name -> fastqueue.cluster.admin.ListCallers
-	4,  // 12: fastqueue.cluster.Response.lease:type_name -> fastqueue.cluster.Lease
-	16, // 13: fastqueue.cluster.Response.propose:type_name -> fastqueue.fsm.Result
-	16, // 14: fastqueue.cluster.Response.receive:type_name -> fastqueue.fsm.Result
-	17, // 15: fastqueue.cluster.Response.read:type_name -> fastqueue.fsm.admin.QueryResult
-	8,  // 16: fastqueue.cluster.Response.read_round:type_name -> fastqueue.cluster.ReadRoundResult
-	18, // 17: fastqueue.cluster.Response.status:type_name -> fastqueue.cluster.admin.StatusResult
-	19, // 18: fastqueue.cluster.Response.admit:type_name -> fastqueue.cluster.admin.AdmitResult
-	20, // 19: fastqueue.cluster.Response.remove_member:type_name -> fastqueue.cluster.admin.RemoveMemberResult
-	21, // 20: fastqueue.cluster.Response.transfer:type_name -> fastqueue.cluster.admin.TransferResult
-	22, // 21: fastqueue.cluster.Response.list_workers:type_name -> fastqueue.cluster.admin.ListWorkersResult
-	5,  // 22: fastqueue.cluster.Response.failure:type_name -> fastqueue.cluster.Failure
-	23, // 23: fastqueue.cluster.Response.list_callers:type_name -> fastqueue.cluster.admin.ListCallersResult
-	24, // [24:24] is the sub-list for method output_type
-	24, // [24:24] is the sub-list for method input_type
-	24, // [24:24] is the sub-list for extension type_name
-	24, // [24:24] is the sub-list for extension extendee
-	0,  // [0:24] is the sub-list for field type_name
+	16, // 12: fastqueue.cluster.Request.drain:type_name -> fastqueue.cluster.admin.Drain
+	4,  // 13: fastqueue.cluster.Response.lease:type_name -> fastqueue.cluster.Lease
+	17, // 14: fastqueue.cluster.Response.propose:type_name -> fastqueue.fsm.Result
+	17, // 15: fastqueue.cluster.Response.receive:type_name -> fastqueue.fsm.Result
+	18, // 16: fastqueue.cluster.Response.read:type_name -> fastqueue.fsm.admin.QueryResult
+	8,  // 17: fastqueue.cluster.Response.read_round:type_name -> fastqueue.cluster.ReadRoundResult
+	19, // 18: fastqueue.cluster.Response.status:type_name -> fastqueue.cluster.admin.StatusResult
+	20, // 19: fastqueue.cluster.Response.admit:type_name -> fastqueue.cluster.admin.AdmitResult
+	21, // 20: fastqueue.cluster.Response.remove_member:type_name -> fastqueue.cluster.admin.RemoveMemberResult
+	22, // 21: fastqueue.cluster.Response.transfer:type_name -> fastqueue.cluster.admin.TransferResult
+	23, // 22: fastqueue.cluster.Response.list_workers:type_name -> fastqueue.cluster.admin.ListWorkersResult
+	5,  // 23: fastqueue.cluster.Response.failure:type_name -> fastqueue.cluster.Failure
+	24, // 24: fastqueue.cluster.Response.list_callers:type_name -> fastqueue.cluster.admin.ListCallersResult
+	25, // 25: fastqueue.cluster.Response.drain:type_name -> fastqueue.cluster.admin.DrainResult
+	26, // [26:26] is the sub-list for method output_type
+	26, // [26:26] is the sub-list for method input_type
+	26, // [26:26] is the sub-list for extension type_name
+	26, // [26:26] is the sub-list for extension extendee
+	0,  // [0:26] is the sub-list for field type_name
 }
 
 func init() { file_cluster_clusterpb_peer_proto_init() }
@@ -1093,6 +1131,7 @@ func file_cluster_clusterpb_peer_proto_init() {
 		(*Request_ListWorkers)(nil),
 		(*Request_Wait)(nil),
 		(*Request_ListCallers)(nil),
+		(*Request_Drain)(nil),
 	}
 	file_cluster_clusterpb_peer_proto_msgTypes[3].OneofWrappers = []any{
 		(*Response_Propose)(nil),
@@ -1106,6 +1145,7 @@ func file_cluster_clusterpb_peer_proto_init() {
 		(*Response_ListWorkers)(nil),
 		(*Response_Failure)(nil),
 		(*Response_ListCallers)(nil),
+		(*Response_Drain)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

@@ -73,8 +73,8 @@ groups:
         annotations:
           summary: The next failed voter stops all writes
           description: The cluster works, but the next failure stops it.
-          cause: A node is down.
-          fix: Follow FastQueueNodeDown.
+          cause: A node is down or lags, or two nodes cannot reach each other.
+          fix: "`fastqueue cluster status` names the nodes. If a node runs, check the firewall and the MTU of its network. Otherwise follow FastQueueNodeDown."
           runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/alerts.md#fastqueuefailuretolerancezero
 
       - alert: FastQueueLeaderChanges

@@ -60,10 +60,10 @@ func (p *page) Health() health {
 	}
 	needed := h.Voters/2 + 1
 	up, spare := fmt.Sprintf("%d of %s up", h.Up, count(h.Voters, "node")), "You can lose none."
-	if h.Up > needed {
-		spare = fmt.Sprintf("You can lose %d.", h.Up-needed)
+	if tolerance := p.Cluster.FailureTolerance(); tolerance > 0 {
+		spare = fmt.Sprintf("You can lose %d.", tolerance)
 	}
-	problems := strings.Join(p.Cluster.MemberProblems(), " ")
+	problems := strings.Join(append(p.Cluster.MemberProblems(), p.Cluster.ReadinessProblems()...), " ")
 	switch {
 	case h.Up < needed:
 		h.Class, h.Answer = "bad", []string{"Stopped.", fmt.Sprintf("%s, %d are needed.", up, needed)}

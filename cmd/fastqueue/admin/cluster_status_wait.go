@@ -97,6 +97,8 @@ func unreadiness(v *client.Cluster, err error) string {
 		switch {
 		case m.Damaged && m.Voter && m.Up: // it can exit at any time, and sends no snapshot
 			reasons = append(reasons, m.Name+" has a damaged file")
+		case len(m.Unreachable) > 0:
+			reasons = append(reasons, m.Name+" cannot reach "+strings.Join(m.Unreachable, " and "))
 		case m.Ready, m.Standby:
 		case m.Draining:
 			reasons = append(reasons, m.Name+" is stopping")
