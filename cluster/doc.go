@@ -36,12 +36,12 @@
 //     patient.go defers acknowledgements, lease.go requeues late deliveries, and copies.go proposes
 //     the copies for topics that exceeded the budget of a log entry. internal/probe keeps the
 //     contents of rejected sends out of the log.
-//   - Members: bootstrap.go, join.go, members.go, remove_member.go, discovery.go (new addresses)
+//   - Members: bootstrap.go, join.go, members.go, remove_member.go with drain.go, discovery.go (new addresses)
 //     and level.go and old_level.go (upgrades).
-//   - Health: view.go, ready.go, metrics*.go, and worker*.go and caller_usage.go, which gather
+//   - Health: view.go, ready.go, tolerance.go, metrics*.go, and worker*.go and caller_usage.go, which gather
 //     their lists with ask_members.go. handover.go moves the leadership away from a node that limps,
 //     write_health.go tells whether writes succeed, state_check.go looks for damaged files, and
-//     twin.go stops the copy of a running node.
+//     twin.go and move.go stop the copy of a running node.
 //   - Disk: reclaim.go and trim.go free space, and disk_pressure.go rejects writes when that fails.
 //   - Backups: backup*.go writes them. restore.go writes the data directory of a new cluster, and
 //     restore_rehearsal.go tries its timers on a copy.

@@ -11,7 +11,7 @@ import (
 )
 
 func TestHealthShowsTimeAhead(t *testing.T) {
-	p := &page{Cluster: cluster.View{Leader: "a", Members: []cluster.MemberView{{Name: "a", Voter: true, Up: true}}}}
+	p := &page{Cluster: cluster.View{Leader: "a", Members: []cluster.MemberView{{Name: "a", Voter: true, Up: true, Ready: true}}}}
 	if h := p.Health(); h.Class != "ok" || h.Details != "" {
 		t.Errorf("with the right time: %+v", h)
 	}
@@ -21,9 +21,20 @@ func TestHealthShowsTimeAhead(t *testing.T) {
 	}
 }
 
+func TestHealthCountsOnlyReadyVoters(t *testing.T) {
+	p := &page{Cluster: cluster.View{Leader: "a", Members: []cluster.MemberView{
+		{Name: "a", Voter: true, Up: true, Ready: true}, {Name: "b", Voter: true, Up: true, Ready: true},
+		{Name: "c", Voter: true, Up: true, Unreachable: []string{"b"}},
+	}}}
+	want := "Working. 3 of 3 nodes up. You can lose none."
+	if h := p.Health(); h.Class != "warn" || strings.Join(h.Answer, " ") != want || h.Details != "c cannot reach b." {
+		t.Errorf("with a broken link: %+v", h)
+	}
+}
+
 func TestHealthShowsStandbysAndThePause(t *testing.T) {
 	p := &page{Cluster: cluster.View{Leader: "a", Members: []cluster.MemberView{
-		{Name: "a", Voter: true, Up: true}, {Name: "near", Standby: true, Up: true, LagSeconds: 0.2},
+		{Name: "a", Voter: true, Up: true, Ready: true}, {Name: "near", Standby: true, Up: true, LagSeconds: 0.2},
 		{Name: "far", Standby: true, Up: true, LagSeconds: 40}, {Name: "gone", Standby: true},
 	}}}
 	h := p.Health()
