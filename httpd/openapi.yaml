@@ -2071,7 +2071,7 @@ paths:
                 term: 2
                 leader_last_contact_ms: 0
                 summary: Healthy. 1 of 1 voter up. You can lose 0 nodes.
-                level: 7
+                level: 8
                 members:
                   - name: node-1
                     id: node-1-5f3a...

@@ -1175,7 +1175,7 @@ func (x *ResetPassword) GetLocal() bool {
 	return false
 }
 
-// CreateAPIKey creates an API key. The principal must be an admin, or from level 2 a user who names no rights and so owns the key.
+// CreateAPIKey creates an API key. The principal must be an admin, or a user who names no rights and so owns the key.
 type CreateAPIKey struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -2521,7 +2521,7 @@ func (x *CancelTask) GetId() uint64 {
 type CreateSchedule struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Schedule      *Schedule              `protobuf:"bytes,1,opt,name=schedule,proto3" json:"schedule,omitempty"`
-	ExtendedCron  bool                   `protobuf:"varint,2,opt,name=extended_cron,json=extendedCron,proto3" json:"extended_cron,omitempty"` // has no effect. Members of 0.7 set it
+	ExtendedCron  bool                   `protobuf:"varint,2,opt,name=extended_cron,json=extendedCron,proto3" json:"extended_cron,omitempty"` // has no effect. Old records have it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -9450,7 +9450,7 @@ var File_fsm_fsmpb_admin_proto protoreflect.FileDescriptor
 
 const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\n" +
-	"\x15fsm/fsmpb/admin.proto\x12\x13fastqueue.fsm.admin\x1a\x15fsm/fsmpb/level.proto\x1a\x17fsm/fsmpb/message.proto\x1a\x14fsm/fsmpb/step.proto\x1a\x13fsm/fsmpb/set.proto\"U\n" +
+	"\x15fsm/fsmpb/admin.proto\x12\x13fastqueue.fsm.admin\x1a\x17fsm/fsmpb/message.proto\x1a\x14fsm/fsmpb/step.proto\x1a\x13fsm/fsmpb/set.proto\"U\n" +
 	"\x0fRegisterSession\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\rR\x05index\x12\x14\n" +
@@ -9499,10 +9499,10 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12#\n" +
 	"\rpassword_hash\x18\x02 \x01(\tR\fpasswordHash\x12\x19\n" +
 	"\bby_admin\x18\x03 \x01(\bR\abyAdmin\x12&\n" +
-	"\x03can\x18\x04 \x03(\v2\x14.fastqueue.fsm.RightR\x03can\"U\n" +
+	"\x03can\x18\x04 \x03(\v2\x14.fastqueue.fsm.RightR\x03can\"O\n" +
 	"\x05Login\x12,\n" +
-	"\x04user\x18\x01 \x01(\v2\x18.fastqueue.fsm.PrincipalR\x04user\x12\x1e\n" +
-	"\abrowser\x18\x02 \x01(\bB\x04\x88\xb5\x18\aR\abrowser\"Z\n" +
+	"\x04user\x18\x01 \x01(\v2\x18.fastqueue.fsm.PrincipalR\x04user\x12\x18\n" +
+	"\abrowser\x18\x02 \x01(\bR\abrowser\"Z\n" +
 	"\fRefreshToken\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\x04R\x04user\x12\x16\n" +
 	"\x06family\x18\x02 \x01(\x04R\x06family\x12\x1e\n" +
@@ -9545,7 +9545,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\"[\n" +
 	"\vCreateQueue\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x128\n" +
-	"\bsettings\x18\x02 \x01(\v2\x1c.fastqueue.fsm.QueueSettingsR\bsettings\"\xa0\x11\n" +
+	"\bsettings\x18\x02 \x01(\v2\x1c.fastqueue.fsm.QueueSettingsR\bsettings\"\x8e\x11\n" +
 	"\vUpdateQueue\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\"\n" +
 	"\n" +
@@ -9582,17 +9582,17 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x0efresh_attempts\x18\x1b \x01(\rH\x16R\rfreshAttempts\x88\x01\x01\x126\n" +
 	"\x06topics\x18\x1c \x01(\v2\x1e.fastqueue.fsm.admin.TopicListR\x06topics\x12-\n" +
 	"\x12remove_subscribers\x18\x1d \x03(\tR\x11removeSubscribers\x12-\n" +
-	"\x12nonblocking_topics\x18\x1e \x03(\tR\x11nonblockingTopics\x12<\n" +
-	"\x06labels\x18. \x01(\v2\x1e.fastqueue.fsm.admin.LabelListB\x04\x88\xb5\x18\aR\x06labels\x12\x1f\n" +
+	"\x12nonblocking_topics\x18\x1e \x03(\tR\x11nonblockingTopics\x126\n" +
+	"\x06labels\x18. \x01(\v2\x1e.fastqueue.fsm.admin.LabelListR\x06labels\x12\x1f\n" +
 	"\bworkflow\x18\x1f \x01(\rH\x17R\bworkflow\x88\x01\x01\x12\x1c\n" +
 	"\aon_dead\x18  \x01(\tH\x18R\x06onDead\x88\x01\x01\x12\x1f\n" +
 	"\vlift_pauses\x18! \x01(\bR\n" +
 	"liftPauses\x12\x1d\n" +
 	"\aedition\x18\" \x01(\rH\x19R\aedition\x88\x01\x01\x12\"\n" +
 	"\n" +
-	"limited_by\x18# \x01(\tH\x1aR\tlimitedBy\x88\x01\x01\x12.\n" +
-	"\rmax_schedules\x18- \x01(\rB\x04\x88\xb5\x18\aH\x1bR\fmaxSchedules\x88\x01\x01\x12/\n" +
-	"\rinterruptible\x18$ \x01(\rB\x04\x88\xb5\x18\aH\x1cR\rinterruptible\x88\x01\x01B\r\n" +
+	"limited_by\x18# \x01(\tH\x1aR\tlimitedBy\x88\x01\x01\x12(\n" +
+	"\rmax_schedules\x18- \x01(\rH\x1bR\fmaxSchedules\x88\x01\x01\x12)\n" +
+	"\rinterruptible\x18$ \x01(\rH\x1cR\rinterruptible\x88\x01\x01B\r\n" +
 	"\v_max_lengthB\x17\n" +
 	"\x15_visibility_timeout_sB\x0f\n" +
 	"\r_max_attemptsB\x10\n" +
@@ -9626,31 +9626,31 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x0e_max_schedulesB\x10\n" +
 	"\x0e_interruptible\"!\n" +
 	"\tTopicList\x12\x14\n" +
-	"\x05names\x18\x01 \x03(\tR\x05names\"'\n" +
-	"\tLabelList\x12\x1a\n" +
-	"\x05names\x18\x01 \x03(\tB\x04\x88\xb5\x18\aR\x05names\"!\n" +
+	"\x05names\x18\x01 \x03(\tR\x05names\"!\n" +
+	"\tLabelList\x12\x14\n" +
+	"\x05names\x18\x01 \x03(\tR\x05names\"!\n" +
 	"\x0fDeleteIdleQueue\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\x04R\x02id\"~\n" +
+	"\x02id\x18\x01 \x01(\x04R\x02id\"x\n" +
 	"\vDeleteQueue\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x19\n" +
 	"\bif_empty\x18\x02 \x01(\bR\aifEmpty\x12\x1b\n" +
-	"\tif_unused\x18\x03 \x01(\bR\bifUnused\x12#\n" +
+	"\tif_unused\x18\x03 \x01(\bR\bifUnused\x12\x1d\n" +
 	"\n" +
-	"checked_ms\x18\x04 \x01(\x03B\x04\x88\xb5\x18\aR\tcheckedMs\"E\n" +
+	"checked_ms\x18\x04 \x01(\x03R\tcheckedMs\"?\n" +
 	"\n" +
 	"PurgeQueue\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\x12#\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1d\n" +
 	"\n" +
-	"checked_ms\x18\x02 \x01(\x03B\x04\x88\xb5\x18\aR\tcheckedMs\"m\n" +
-	"\vCountLosses\x12\x1a\n" +
-	"\x05queue\x18\x01 \x01(\tB\x04\x88\xb5\x18\aR\x05queue\x12%\n" +
-	"\vretention_s\x18\x02 \x01(\rB\x04\x88\xb5\x18\aR\n" +
-	"retentionS\x12\x1b\n" +
-	"\x06now_ms\x18\x03 \x01(\x03B\x04\x88\xb5\x18\aR\x05nowMs\"I\n" +
-	"\x06Losses\x12\x1a\n" +
-	"\x05count\x18\x01 \x01(\x04B\x04\x88\xb5\x18\aR\x05count\x12#\n" +
+	"checked_ms\x18\x02 \x01(\x03R\tcheckedMs\"[\n" +
+	"\vCountLosses\x12\x14\n" +
+	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x1f\n" +
+	"\vretention_s\x18\x02 \x01(\rR\n" +
+	"retentionS\x12\x15\n" +
+	"\x06now_ms\x18\x03 \x01(\x03R\x05nowMs\"=\n" +
+	"\x06Losses\x12\x14\n" +
+	"\x05count\x18\x01 \x01(\x04R\x05count\x12\x1d\n" +
 	"\n" +
-	"checked_ms\x18\x02 \x01(\x03B\x04\x88\xb5\x18\aR\tcheckedMs\"I\n" +
+	"checked_ms\x18\x02 \x01(\x03R\tcheckedMs\"I\n" +
 	"\fTrimFinished\x12\x18\n" +
 	"\apercent\x18\x01 \x01(\rR\apercent\x12\x1f\n" +
 	"\vspare_bytes\x18\x02 \x01(\x03R\n" +
@@ -9690,34 +9690,34 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\bschedule\x18\x01 \x01(\v2\x1d.fastqueue.fsm.admin.ScheduleR\bschedule\x12#\n" +
 	"\rextended_cron\x18\x02 \x01(\bR\fextendedCron\"$\n" +
 	"\x0eDeleteSchedule\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\"z\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"t\n" +
 	"\fFireSchedule\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1d\n" +
 	"\n" +
 	"planned_ms\x18\x02 \x01(\x03R\tplannedMs\x12\x17\n" +
-	"\anext_ms\x18\x03 \x01(\x03R\x06nextMs\x12\x1e\n" +
-	"\aplanned\x18\x04 \x01(\tB\x04\x88\xb5\x18\aR\aplanned\"r\n" +
-	"\x13PutCustomerSchedule\x12\x1a\n" +
-	"\x05queue\x18\x01 \x01(\tB\x04\x88\xb5\x18\aR\x05queue\x12?\n" +
-	"\bschedule\x18\x02 \x01(\v2\x1d.fastqueue.fsm.admin.ScheduleB\x04\x88\xb5\x18\aR\bschedule\"i\n" +
-	"\x17DeleteCustomerSchedules\x12\x1a\n" +
-	"\x05queue\x18\x01 \x01(\tB\x04\x88\xb5\x18\aR\x05queue\x12\x16\n" +
-	"\x03ids\x18\x02 \x03(\tB\x04\x88\xb5\x18\aR\x03ids\x12\x1a\n" +
-	"\x05group\x18\x03 \x01(\tB\x04\x88\xb5\x18\aR\x05group\"T\n" +
-	"\x15FireCustomerSchedules\x12;\n" +
-	"\afirings\x18\x01 \x03(\v2\x1b.fastqueue.fsm.admin.FiringB\x04\x88\xb5\x18\aR\afirings\"\xfa\x01\n" +
-	"\x06Firing\x12\x1a\n" +
-	"\x05queue\x18\x01 \x01(\x04B\x04\x88\xb5\x18\aR\x05queue\x12\x16\n" +
-	"\x03ids\x18\x02 \x03(\tB\x04\x88\xb5\x18\aR\x03ids\x12\x18\n" +
-	"\x04cron\x18\x03 \x01(\tB\x04\x88\xb5\x18\aR\x04cron\x12!\n" +
-	"\ttime_zone\x18\x04 \x01(\tB\x04\x88\xb5\x18\aR\btimeZone\x12\x1b\n" +
-	"\x06due_ms\x18\x05 \x01(\x03B\x04\x88\xb5\x18\aR\x05dueMs\x12#\n" +
+	"\anext_ms\x18\x03 \x01(\x03R\x06nextMs\x12\x18\n" +
+	"\aplanned\x18\x04 \x01(\tR\aplanned\"f\n" +
+	"\x13PutCustomerSchedule\x12\x14\n" +
+	"\x05queue\x18\x01 \x01(\tR\x05queue\x129\n" +
+	"\bschedule\x18\x02 \x01(\v2\x1d.fastqueue.fsm.admin.ScheduleR\bschedule\"W\n" +
+	"\x17DeleteCustomerSchedules\x12\x14\n" +
+	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x10\n" +
+	"\x03ids\x18\x02 \x03(\tR\x03ids\x12\x14\n" +
+	"\x05group\x18\x03 \x01(\tR\x05group\"N\n" +
+	"\x15FireCustomerSchedules\x125\n" +
+	"\afirings\x18\x01 \x03(\v2\x1b.fastqueue.fsm.admin.FiringR\afirings\"\xca\x01\n" +
+	"\x06Firing\x12\x14\n" +
+	"\x05queue\x18\x01 \x01(\x04R\x05queue\x12\x10\n" +
+	"\x03ids\x18\x02 \x03(\tR\x03ids\x12\x12\n" +
+	"\x04cron\x18\x03 \x01(\tR\x04cron\x12\x1b\n" +
+	"\ttime_zone\x18\x04 \x01(\tR\btimeZone\x12\x15\n" +
+	"\x06due_ms\x18\x05 \x01(\x03R\x05dueMs\x12\x1d\n" +
 	"\n" +
-	"planned_ms\x18\x06 \x01(\x03B\x04\x88\xb5\x18\aR\tplannedMs\x12\x1e\n" +
-	"\aplanned\x18\a \x01(\tB\x04\x88\xb5\x18\aR\aplanned\x12\x1d\n" +
-	"\anext_ms\x18\b \x01(\x03B\x04\x88\xb5\x18\aR\x06nextMs\")\n" +
+	"planned_ms\x18\x06 \x01(\x03R\tplannedMs\x12\x18\n" +
+	"\aplanned\x18\a \x01(\tR\aplanned\x12\x17\n" +
+	"\anext_ms\x18\b \x01(\x03R\x06nextMs\")\n" +
 	"\x11RegisteredSession\x12\x14\n" +
-	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\"\xc6\x0e\n" +
+	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\"\xb4\x0e\n" +
 	"\x05Query\x126\n" +
 	"\tprincipal\x18\x01 \x01(\v2\x18.fastqueue.fsm.PrincipalR\tprincipal\x12\x17\n" +
 	"\await_ms\x18\x02 \x01(\x03R\x06waitMs\x129\n" +
@@ -9750,21 +9750,21 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x13check_schedule_name\x18\x1d \x01(\v2&.fastqueue.fsm.admin.CheckScheduleNameH\x00R\x11checkScheduleName\x12<\n" +
 	"\tfind_jobs\x18\x1e \x01(\v2\x1d.fastqueue.fsm.admin.FindJobsH\x00R\bfindJobs\x12B\n" +
 	"\vlist_quotas\x18\x1f \x01(\v2\x1f.fastqueue.fsm.admin.ListQuotasH\x00R\n" +
-	"listQuotas\x12j\n" +
-	"\x17list_customer_schedules\x18- \x01(\v2*.fastqueue.fsm.admin.ListCustomerSchedulesB\x04\x88\xb5\x18\aH\x00R\x15listCustomerSchedules\x12K\n" +
-	"\fcount_losses\x18  \x01(\v2 .fastqueue.fsm.admin.CountLossesB\x04\x88\xb5\x18\aH\x00R\vcountLosses\x12H\n" +
-	"\vsearch_jobs\x182 \x01(\v2\x1f.fastqueue.fsm.admin.SearchJobsB\x04\x88\xb5\x18\aH\x00R\n" +
+	"listQuotas\x12d\n" +
+	"\x17list_customer_schedules\x18- \x01(\v2*.fastqueue.fsm.admin.ListCustomerSchedulesH\x00R\x15listCustomerSchedules\x12E\n" +
+	"\fcount_losses\x18  \x01(\v2 .fastqueue.fsm.admin.CountLossesH\x00R\vcountLosses\x12B\n" +
+	"\vsearch_jobs\x182 \x01(\v2\x1f.fastqueue.fsm.admin.SearchJobsH\x00R\n" +
 	"searchJobsB\x04\n" +
 	"\x02op\"\x1d\n" +
 	"\aGetUser\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"W\n" +
 	"\vCheckLeases\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x122\n" +
-	"\breceipts\x18\x02 \x03(\v2\x16.fastqueue.fsm.ReceiptR\breceipts\"N\n" +
+	"\breceipts\x18\x02 \x03(\v2\x16.fastqueue.fsm.ReceiptR\breceipts\"H\n" +
 	"\n" +
 	"LostLeases\x12\x1c\n" +
-	"\tpositions\x18\x01 \x03(\rR\tpositions\x12\"\n" +
-	"\tinterrupt\x18\x02 \x03(\rB\x04\x88\xb5\x18\aR\tinterrupt\"\xe3\x01\n" +
+	"\tpositions\x18\x01 \x03(\rR\tpositions\x12\x1c\n" +
+	"\tinterrupt\x18\x02 \x03(\rR\tinterrupt\"\xe3\x01\n" +
 	"\n" +
 	"ListQueues\x12\x14\n" +
 	"\x05after\x18\x01 \x01(\tR\x05after\x12\x14\n" +
@@ -9782,13 +9782,13 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\rListSchedules\x12\x14\n" +
 	"\x05after\x18\x01 \x01(\tR\x05after\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\x12\x12\n" +
-	"\x04name\x18\x03 \x01(\tR\x04name\"\x9d\x01\n" +
-	"\x15ListCustomerSchedules\x12\x1a\n" +
-	"\x05queue\x18\x01 \x01(\tB\x04\x88\xb5\x18\aR\x05queue\x12\x14\n" +
-	"\x02id\x18\x02 \x01(\tB\x04\x88\xb5\x18\aR\x02id\x12\x1a\n" +
-	"\x05group\x18\x03 \x01(\tB\x04\x88\xb5\x18\aR\x05group\x12\x1a\n" +
-	"\x05after\x18\x04 \x01(\tB\x04\x88\xb5\x18\aR\x05after\x12\x1a\n" +
-	"\x05limit\x18\x05 \x01(\rB\x04\x88\xb5\x18\aR\x05limit\"'\n" +
+	"\x04name\x18\x03 \x01(\tR\x04name\"\x7f\n" +
+	"\x15ListCustomerSchedules\x12\x14\n" +
+	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x0e\n" +
+	"\x02id\x18\x02 \x01(\tR\x02id\x12\x14\n" +
+	"\x05group\x18\x03 \x01(\tR\x05group\x12\x14\n" +
+	"\x05after\x18\x04 \x01(\tR\x05after\x12\x14\n" +
+	"\x05limit\x18\x05 \x01(\rR\x05limit\"'\n" +
 	"\x11CheckScheduleName\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"\x1e\n" +
 	"\bGetQueue\x12\x12\n" +
@@ -9827,7 +9827,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\x12\x0e\n" +
 	"\x02by\x18\x03 \x01(\tR\x02by\x12\x14\n" +
 	"\x05queue\x18\x04 \x01(\tR\x05queue\x12\x16\n" +
-	"\x06newest\x18\x05 \x01(\bR\x06newest\"\xf7\x02\n" +
+	"\x06newest\x18\x05 \x01(\bR\x06newest\"\xf1\x02\n" +
 	"\fPeekMessages\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\x04R\x06number\x12:\n" +
@@ -9839,8 +9839,8 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\afor_key\x18\b \x01(\bR\x06forKey\x12\x14\n" +
 	"\x05ended\x18\t \x01(\bR\x05ended\x12\x18\n" +
 	"\aexplain\x18\n" +
-	" \x01(\bR\aexplain\x12,\n" +
-	"\foutput_after\x18\x14 \x01(\x04B\x04\x88\xb5\x18\aH\x00R\voutputAfter\x88\x01\x01B\x0f\n" +
+	" \x01(\bR\aexplain\x12&\n" +
+	"\foutput_after\x18\x14 \x01(\x04H\x00R\voutputAfter\x88\x01\x01B\x0f\n" +
 	"\r_output_after\"`\n" +
 	"\bFindJobs\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x10\n" +
@@ -9849,30 +9849,30 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x05after\x18\x04 \x01(\tR\x05after\"W\n" +
 	"\tFoundJobs\x126\n" +
 	"\x04jobs\x18\x01 \x03(\v2\".fastqueue.fsm.admin.PeekedMessageR\x04jobs\x12\x12\n" +
-	"\x04next\x18\x02 \x01(\tR\x04next\"\xa7\x02\n" +
+	"\x04next\x18\x02 \x01(\tR\x04next\"\xf7\x01\n" +
 	"\n" +
-	"SearchJobs\x12@\n" +
-	"\x06filter\x18\x01 \x01(\v2\".fastqueue.fsm.admin.MessageFilterB\x04\x88\xb5\x18\aR\x06filter\x12)\n" +
-	"\rwith_finished\x18\x02 \x01(\bB\x04\x88\xb5\x18\aR\fwithFinished\x12\x1c\n" +
-	"\x06prefix\x18\x03 \x01(\tB\x04\x88\xb5\x18\aR\x06prefix\x12\x1a\n" +
-	"\x05queue\x18\x04 \x01(\tB\x04\x88\xb5\x18\aR\x05queue\x12\x1a\n" +
-	"\x05after\x18\x05 \x01(\x04B\x04\x88\xb5\x18\aR\x05after\x12\x1a\n" +
-	"\x05limit\x18\x06 \x01(\rB\x04\x88\xb5\x18\aR\x05limit\x12\x1a\n" +
-	"\x05count\x18\a \x01(\bB\x04\x88\xb5\x18\aR\x05count\x12\x1e\n" +
-	"\aerasure\x18\b \x01(\bB\x04\x88\xb5\x18\aR\aerasure\"\xe3\x01\n" +
-	"\fSearchResult\x12<\n" +
-	"\x04jobs\x18\x01 \x03(\v2\".fastqueue.fsm.admin.PeekedMessageB\x04\x88\xb5\x18\aR\x04jobs\x12;\n" +
-	"\x06counts\x18\x02 \x03(\v2\x1d.fastqueue.fsm.admin.JobCountB\x04\x88\xb5\x18\aR\x06counts\x12\x18\n" +
-	"\x04next\x18\x03 \x01(\x04B\x04\x88\xb5\x18\aR\x04next\x12>\n" +
-	"\bremnants\x18\x04 \x03(\v2\x1c.fastqueue.fsm.admin.RemnantB\x04\x88\xb5\x18\aR\bremnants\"Y\n" +
-	"\aRemnant\x12\x18\n" +
-	"\x04kind\x18\x01 \x01(\tB\x04\x88\xb5\x18\aR\x04kind\x12\x1a\n" +
-	"\x05queue\x18\x02 \x01(\tB\x04\x88\xb5\x18\aR\x05queue\x12\x18\n" +
-	"\x04name\x18\x03 \x01(\tB\x04\x88\xb5\x18\aR\x04name\"{\n" +
-	"\bJobCount\x12\x1a\n" +
-	"\x05queue\x18\x01 \x01(\tB\x04\x88\xb5\x18\aR\x05queue\x127\n" +
-	"\x05state\x18\x02 \x01(\x0e2\x1b.fastqueue.fsm.MessageStateB\x04\x88\xb5\x18\aR\x05state\x12\x1a\n" +
-	"\x05count\x18\x03 \x01(\rB\x04\x88\xb5\x18\aR\x05count\"\x8b\x04\n" +
+	"SearchJobs\x12:\n" +
+	"\x06filter\x18\x01 \x01(\v2\".fastqueue.fsm.admin.MessageFilterR\x06filter\x12#\n" +
+	"\rwith_finished\x18\x02 \x01(\bR\fwithFinished\x12\x16\n" +
+	"\x06prefix\x18\x03 \x01(\tR\x06prefix\x12\x14\n" +
+	"\x05queue\x18\x04 \x01(\tR\x05queue\x12\x14\n" +
+	"\x05after\x18\x05 \x01(\x04R\x05after\x12\x14\n" +
+	"\x05limit\x18\x06 \x01(\rR\x05limit\x12\x14\n" +
+	"\x05count\x18\a \x01(\bR\x05count\x12\x18\n" +
+	"\aerasure\x18\b \x01(\bR\aerasure\"\xcb\x01\n" +
+	"\fSearchResult\x126\n" +
+	"\x04jobs\x18\x01 \x03(\v2\".fastqueue.fsm.admin.PeekedMessageR\x04jobs\x125\n" +
+	"\x06counts\x18\x02 \x03(\v2\x1d.fastqueue.fsm.admin.JobCountR\x06counts\x12\x12\n" +
+	"\x04next\x18\x03 \x01(\x04R\x04next\x128\n" +
+	"\bremnants\x18\x04 \x03(\v2\x1c.fastqueue.fsm.admin.RemnantR\bremnants\"G\n" +
+	"\aRemnant\x12\x12\n" +
+	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x14\n" +
+	"\x05queue\x18\x02 \x01(\tR\x05queue\x12\x12\n" +
+	"\x04name\x18\x03 \x01(\tR\x04name\"i\n" +
+	"\bJobCount\x12\x14\n" +
+	"\x05queue\x18\x01 \x01(\tR\x05queue\x121\n" +
+	"\x05state\x18\x02 \x01(\x0e2\x1b.fastqueue.fsm.MessageStateR\x05state\x12\x14\n" +
+	"\x05count\x18\x03 \x01(\rR\x05count\"\x85\x04\n" +
 	"\rMessageFilter\x126\n" +
 	"\x05state\x18\x01 \x01(\x0e2\x1b.fastqueue.fsm.MessageStateH\x00R\x05state\x88\x01\x01\x12\x16\n" +
 	"\x06worker\x18\x02 \x01(\tR\x06worker\x12\x14\n" +
@@ -9890,9 +9890,9 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\rsent_after_ms\x18\v \x01(\x03R\vsentAfterMs\x12\x1b\n" +
 	"\twait_name\x18\f \x01(\tR\bwaitName\x12&\n" +
 	"\x0fsince_before_ms\x18\r \x01(\x03R\rsinceBeforeMs\x12$\n" +
-	"\x0esince_after_ms\x18\x0e \x01(\x03R\fsinceAfterMs\x12#\n" +
+	"\x0esince_after_ms\x18\x0e \x01(\x03R\fsinceAfterMs\x12\x1d\n" +
 	"\n" +
-	"more_texts\x18\x14 \x03(\tB\x04\x88\xb5\x18\aR\tmoreTextsB\b\n" +
+	"more_texts\x18\x14 \x03(\tR\tmoreTextsB\b\n" +
 	"\x06_state\"\xbb\x01\n" +
 	"\fPeekPosition\x121\n" +
 	"\x05state\x18\x01 \x01(\x0e2\x1b.fastqueue.fsm.MessageStateR\x05state\x12\x13\n" +
@@ -9900,7 +9900,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x06number\x18\x03 \x01(\x04R\x06number\x12\x14\n" +
 	"\x05group\x18\x04 \x01(\x04R\x05group\x12\x1a\n" +
 	"\bpriority\x18\x05 \x01(\x11R\bpriority\x12\x19\n" +
-	"\buntil_ms\x18\x06 \x01(\x03R\auntilMs\"\xcf\n" +
+	"\buntil_ms\x18\x06 \x01(\x03R\auntilMs\"\xc3\n" +
 	"\n" +
 	"\vQueryResult\x12*\n" +
 	"\x05error\x18\x01 \x01(\v2\x14.fastqueue.fsm.ErrorR\x05error\x12/\n" +
@@ -9926,9 +9926,9 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x03set\x18\x1b \x01(\v2\x18.fastqueue.fsm.admin.SetH\x00R\x03set\x12;\n" +
 	"\aissuers\x18\x1c \x01(\v2\x1f.fastqueue.fsm.admin.IssuerListH\x00R\aissuers\x126\n" +
 	"\x05found\x18\x1d \x01(\v2\x1e.fastqueue.fsm.admin.FoundJobsH\x00R\x05found\x128\n" +
-	"\x06quotas\x18\x1e \x01(\v2\x1e.fastqueue.fsm.admin.QuotaListH\x00R\x06quotas\x12;\n" +
-	"\x06losses\x18\x1f \x01(\v2\x1b.fastqueue.fsm.admin.LossesB\x04\x88\xb5\x18\aH\x00R\x06losses\x12A\n" +
-	"\x06search\x182 \x01(\v2!.fastqueue.fsm.admin.SearchResultB\x04\x88\xb5\x18\aH\x00R\x06searchB\a\n" +
+	"\x06quotas\x18\x1e \x01(\v2\x1e.fastqueue.fsm.admin.QuotaListH\x00R\x06quotas\x125\n" +
+	"\x06losses\x18\x1f \x01(\v2\x1b.fastqueue.fsm.admin.LossesH\x00R\x06losses\x12;\n" +
+	"\x06search\x182 \x01(\v2!.fastqueue.fsm.admin.SearchResultH\x00R\x06searchB\a\n" +
 	"\x05value\"O\n" +
 	"\bUserList\x12/\n" +
 	"\x05users\x18\x01 \x03(\v2\x19.fastqueue.fsm.admin.UserR\x05users\x12\x12\n" +
@@ -9951,11 +9951,11 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x06leased\x18\x03 \x01(\x04R\x06leased\x12\x1b\n" +
 	"\toldest_ms\x18\x04 \x01(\x03R\boldestMs\x12(\n" +
 	"\x10limited_until_ms\x18\x05 \x01(\x03R\x0elimitedUntilMs\x12-\n" +
-	"\x05pause\x18\x06 \x01(\v2\x17.fastqueue.fsm.JobPauseR\x05pause\"y\n" +
+	"\x05pause\x18\x06 \x01(\v2\x17.fastqueue.fsm.JobPauseR\x05pause\"s\n" +
 	"\fScheduleList\x12;\n" +
 	"\tschedules\x18\x01 \x03(\v2\x1d.fastqueue.fsm.admin.ScheduleR\tschedules\x12\x12\n" +
-	"\x04more\x18\x02 \x01(\bR\x04more\x12\x18\n" +
-	"\x04next\x18\x03 \x01(\tB\x04\x88\xb5\x18\aR\x04next\"\xa4\x03\n" +
+	"\x04more\x18\x02 \x01(\bR\x04more\x12\x12\n" +
+	"\x04next\x18\x03 \x01(\tR\x04next\"\x9e\x03\n" +
 	"\bSchedule\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04cron\x18\x02 \x01(\tR\x04cron\x12\x1b\n" +
@@ -9972,19 +9972,19 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\n" +
 	"created_by\x18\v \x01(\tR\tcreatedBy\x12\x18\n" +
 	"\aversion\x18\f \x01(\x04R\aversion\x12!\n" +
-	"\fduplicate_of\x18\r \x01(\x04R\vduplicateOf\x12-\n" +
-	"\x0fself_registered\x18\x0e \x01(\bB\x04\x88\xb5\x18\aR\x0eselfRegistered\"[\n" +
+	"\fduplicate_of\x18\r \x01(\x04R\vduplicateOf\x12'\n" +
+	"\x0fself_registered\x18\x0e \x01(\bR\x0eselfRegistered\"[\n" +
 	"\tAuditList\x12:\n" +
 	"\arecords\x18\x01 \x03(\v2 .fastqueue.fsm.admin.AuditRecordR\arecords\x12\x12\n" +
-	"\x04more\x18\x02 \x01(\bR\x04more\"\x99\x02\n" +
+	"\x04more\x18\x02 \x01(\bR\x04more\"\x8d\x02\n" +
 	"\n" +
 	"PeekResult\x12>\n" +
 	"\bmessages\x18\x01 \x03(\v2\".fastqueue.fsm.admin.PeekedMessageR\bmessages\x125\n" +
 	"\x04next\x18\x02 \x01(\v2!.fastqueue.fsm.admin.PeekPositionR\x04next\x121\n" +
-	"\x03why\x18\x03 \x01(\v2\x1f.fastqueue.fsm.admin.WaitReasonR\x03why\x128\n" +
+	"\x03why\x18\x03 \x01(\v2\x1f.fastqueue.fsm.admin.WaitReasonR\x03why\x122\n" +
 	"\x06output\x18\n" +
-	" \x03(\v2\x1a.fastqueue.fsm.OutputChunkB\x04\x88\xb5\x18\aR\x06output\x12'\n" +
-	"\foutput_ended\x18\v \x01(\bB\x04\x88\xb5\x18\aR\voutputEnded\"\xc7\x02\n" +
+	" \x03(\v2\x1a.fastqueue.fsm.OutputChunkR\x06output\x12!\n" +
+	"\foutput_ended\x18\v \x01(\bR\voutputEnded\"\xc1\x02\n" +
 	"\n" +
 	"WaitReason\x12\x18\n" +
 	"\ablocker\x18\x01 \x01(\tR\ablocker\x12\x19\n" +
@@ -9995,9 +9995,9 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x05ahead\x18\x06 \x01(\x04R\x05ahead\x12\x16\n" +
 	"\x06others\x18\a \x01(\x04R\x06others\x124\n" +
 	"\x05queue\x18\b \x01(\v2\x1e.fastqueue.fsm.admin.QueueInfoR\x05queue\x12\x14\n" +
-	"\x05limit\x18\t \x01(\tR\x05limit\x12!\n" +
+	"\x05limit\x18\t \x01(\tR\x05limit\x12\x1b\n" +
 	"\tjob_queue\x18\n" +
-	" \x01(\tB\x04\x88\xb5\x18\aR\bjobQueue\"\xd5\x06\n" +
+	" \x01(\tR\bjobQueue\"\xc9\x06\n" +
 	"\rPeekedMessage\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x120\n" +
 	"\amessage\x18\x02 \x01(\v2\x16.fastqueue.fsm.MessageR\amessage\x121\n" +
@@ -10026,9 +10026,9 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x05steps\x18\x14 \x03(\v2\x13.fastqueue.fsm.StepR\x05steps\x12'\n" +
 	"\x04stop\x18\x1e \x01(\v2\x13.fastqueue.fsm.StopR\x04stop\x12\x1a\n" +
 	"\brestarts\x18\x1f \x01(\rR\brestarts\x123\n" +
-	"\brollback\x18  \x01(\v2\x17.fastqueue.fsm.RollbackR\brollback\x12\x1e\n" +
-	"\aversion\x18( \x01(\tB\x04\x88\xb5\x18\aR\aversion\x12\x1c\n" +
-	"\x06failed\x18) \x01(\bB\x04\x88\xb5\x18\aR\x06failed\"W\n" +
+	"\brollback\x18  \x01(\v2\x17.fastqueue.fsm.RollbackR\brollback\x12\x18\n" +
+	"\aversion\x18( \x01(\tR\aversion\x12\x16\n" +
+	"\x06failed\x18) \x01(\bR\x06failed\"W\n" +
 	"\tQueueList\x126\n" +
 	"\x06queues\x18\x01 \x03(\v2\x1e.fastqueue.fsm.admin.QueueInfoR\x06queues\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\"\xa6\x01\n" +
@@ -10036,7 +10036,8 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\fsigning_keys\x18\x01 \x03(\v2\x1f.fastqueue.fsm.admin.SigningKeyR\vsigningKeys\x12\x1f\n" +
 	"\vreceipt_key\x18\x02 \x01(\fR\n" +
 	"receiptKey\x129\n" +
-	"\tjoin_keys\x18\x03 \x03(\v2\x1c.fastqueue.fsm.admin.JoinKeyR\bjoinKeys\"\x86\v\n" +
+	"\tjoin_keys\x18\x03 \x03(\v2\x1c.fastqueue.fsm.admin.JoinKeyR\bjoinKeys\"\xe8\n" +
+	"\n" +
 	"\tQueueInfo\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x128\n" +
 	"\bsettings\x18\x02 \x01(\v2\x1c.fastqueue.fsm.QueueSettingsR\bsettings\x12\x14\n" +
@@ -10076,12 +10077,12 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\fpaused_ready\x18\x1d \x01(\x04R\vpausedReady\x121\n" +
 	"\x04hung\x18\x1e \x01(\v2\x1d.fastqueue.fsm.admin.HungJobsR\x04hung\x12(\n" +
 	"\x10failing_since_ms\x18\x1f \x01(\x03R\x0efailingSinceMs\x12:\n" +
-	"\alimiter\x18  \x01(\v2 .fastqueue.fsm.admin.LimiterInfoR\alimiter\x12-\n" +
-	"\x0fself_registered\x18! \x01(\bB\x04\x88\xb5\x18\aR\x0eselfRegistered\x12\"\n" +
-	"\tuntrusted\x18\" \x01(\bB\x04\x88\xb5\x18\aR\tuntrusted\x12\"\n" +
-	"\tschedules\x18- \x01(\x04B\x04\x88\xb5\x18\aR\tschedules\x120\n" +
-	"\x11first_schedule_ms\x18. \x01(\x03B\x04\x88\xb5\x18\aR\x0ffirstScheduleMs\x12\x1e\n" +
-	"\akeyless\x18( \x01(\bB\x04\x88\xb5\x18\aR\akeylessB\r\n" +
+	"\alimiter\x18  \x01(\v2 .fastqueue.fsm.admin.LimiterInfoR\alimiter\x12'\n" +
+	"\x0fself_registered\x18! \x01(\bR\x0eselfRegistered\x12\x1c\n" +
+	"\tuntrusted\x18\" \x01(\bR\tuntrusted\x12\x1c\n" +
+	"\tschedules\x18- \x01(\x04R\tschedules\x12*\n" +
+	"\x11first_schedule_ms\x18. \x01(\x03R\x0ffirstScheduleMs\x12\x18\n" +
+	"\akeyless\x18( \x01(\bR\akeylessB\r\n" +
 	"\v_long_polls\"\xe5\x01\n" +
 	"\vLimiterInfo\x12\x16\n" +
 	"\x06leased\x18\x01 \x01(\x04R\x06leased\x12\x14\n" +
@@ -10117,7 +10118,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x04sets\x18\x03 \x01(\rR\x04sets\x12\x14\n" +
 	"\x05tasks\x18\x04 \x01(\rR\x05tasks\x12 \n" +
 	"\vsubscribers\x18\x05 \x01(\rR\vsubscribers\x12\x18\n" +
-	"\amembers\x18\x06 \x01(\rR\amembers\"\xed\x05\n" +
+	"\amembers\x18\x06 \x01(\rR\amembers\"\xe7\x05\n" +
 	"\x04Task\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x127\n" +
 	"\x06status\x18\x02 \x01(\x0e2\x1f.fastqueue.fsm.admin.TaskStatusR\x06status\x127\n" +
@@ -10142,8 +10143,8 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x11cannot_move_steps\x18\x12 \x01(\v2\x14.fastqueue.fsm.ErrorR\x0fcannotMoveSteps\x120\n" +
 	"\awarning\x18\x13 \x01(\v2\x16.fastqueue.fsm.WarningR\awarning\x12\x16\n" +
 	"\x06warned\x18\x14 \x01(\x04R\x06warned\x12&\n" +
-	"\x03can\x18\x15 \x03(\v2\x14.fastqueue.fsm.RightR\x03can\x12-\n" +
-	"\x0fself_registered\x18\x16 \x01(\bB\x04\x88\xb5\x18\aR\x0eselfRegistered\"G\n" +
+	"\x03can\x18\x15 \x03(\v2\x14.fastqueue.fsm.RightR\x03can\x12'\n" +
+	"\x0fself_registered\x18\x16 \x01(\bR\x0eselfRegistered\"G\n" +
 	"\aCluster\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05level\x18\x02 \x01(\rR\x05level\x12\x16\n" +
@@ -10223,7 +10224,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\vListIssuers\"C\n" +
 	"\n" +
 	"IssuerList\x125\n" +
-	"\aissuers\x18\x01 \x03(\v2\x1b.fastqueue.fsm.admin.IssuerR\aissuers\"\x87\x02\n" +
+	"\aissuers\x18\x01 \x03(\v2\x1b.fastqueue.fsm.admin.IssuerR\aissuers\"\x81\x02\n" +
 	"\vTokenFamily\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x1e\n" +
 	"\n" +
@@ -10234,14 +10235,14 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x06recent\x18\x04 \x03(\v2\x1d.fastqueue.fsm.admin.RotationR\x06recent\x12\x12\n" +
 	"\x04user\x18\x05 \x01(\x04R\x04user\x12!\n" +
 	"\fuser_version\x18\x06 \x01(\x04R\vuserVersion\x12\x1b\n" +
-	"\tuser_name\x18\a \x01(\tR\buserName\x12\x1e\n" +
-	"\abrowser\x18\b \x01(\bB\x04\x88\xb5\x18\aR\abrowser\"I\n" +
+	"\tuser_name\x18\a \x01(\tR\buserName\x12\x18\n" +
+	"\abrowser\x18\b \x01(\bR\abrowser\"I\n" +
 	"\bRotation\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
 	"generation\x12\x1d\n" +
 	"\n" +
-	"rotated_ms\x18\x02 \x01(\x03R\trotatedMs\"\xe5\x02\n" +
+	"rotated_ms\x18\x02 \x01(\x03R\trotatedMs\"\xd9\x02\n" +
 	"\vAuditRecord\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x17\n" +
 	"\atime_ms\x18\x02 \x01(\x03R\x06timeMs\x12\x0e\n" +
@@ -10256,9 +10257,9 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	" \x01(\tR\aaddress\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\v \x01(\tR\trequestId\x12\x14\n" +
-	"\x05count\x18\f \x01(\rR\x05count\x12\x18\n" +
-	"\x04jobs\x18\r \x03(\x04B\x04\x88\xb5\x18\aR\x04jobs\x12\x1e\n" +
-	"\achanges\x18\x0e \x03(\tB\x04\x88\xb5\x18\aR\achanges\"\xb2\x01\n" +
+	"\x05count\x18\f \x01(\rR\x05count\x12\x12\n" +
+	"\x04jobs\x18\r \x03(\x04R\x04jobs\x12\x18\n" +
+	"\achanges\x18\x0e \x03(\tR\achanges\"\xb2\x01\n" +
 	"\x05Quota\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
 	"\x06prefix\x18\x02 \x01(\tR\x06prefix\x12\x1b\n" +
@@ -10622,7 +10623,6 @@ func file_fsm_fsmpb_admin_proto_init() {
 	if File_fsm_fsmpb_admin_proto != nil {
 		return
 	}
-	file_fsm_fsmpb_level_proto_init()
 	file_fsm_fsmpb_message_proto_init()
 	file_fsm_fsmpb_step_proto_init()
 	file_fsm_fsmpb_set_proto_init()

@@ -1494,7 +1494,7 @@ var File_fsm_fsmpb_command_proto protoreflect.FileDescriptor
 
 const file_fsm_fsmpb_command_proto_rawDesc = "" +
 	"\n" +
-	"\x17fsm/fsmpb/command.proto\x12\rfastqueue.fsm\x1a\x15fsm/fsmpb/admin.proto\x1a\x15fsm/fsmpb/level.proto\x1a\x16fsm/fsmpb/merged.proto\x1a\x17fsm/fsmpb/message.proto\x1a\x13fsm/fsmpb/set.proto\x1a\x14fsm/fsmpb/step.proto\"\x9c \n" +
+	"\x17fsm/fsmpb/command.proto\x12\rfastqueue.fsm\x1a\x15fsm/fsmpb/admin.proto\x1a\x16fsm/fsmpb/merged.proto\x1a\x17fsm/fsmpb/message.proto\x1a\x13fsm/fsmpb/set.proto\x1a\x14fsm/fsmpb/step.proto\"\x8a \n" +
 	"\aCommand\x126\n" +
 	"\tprincipal\x18\x01 \x01(\v2\x18.fastqueue.fsm.PrincipalR\tprincipal\x120\n" +
 	"\asession\x18\x02 \x01(\v2\x16.fastqueue.fsm.SessionR\asession\x123\n" +
@@ -1550,10 +1550,10 @@ const file_fsm_fsmpb_command_proto_rawDesc = "" +
 	"\x0fcreate_schedule\x184 \x01(\v2#.fastqueue.fsm.admin.CreateScheduleH\x00R\x0ecreateSchedule\x12N\n" +
 	"\x0fupdate_schedule\x185 \x01(\v2#.fastqueue.fsm.admin.UpdateScheduleH\x00R\x0eupdateSchedule\x12N\n" +
 	"\x0fdelete_schedule\x186 \x01(\v2#.fastqueue.fsm.admin.DeleteScheduleH\x00R\x0edeleteSchedule\x12H\n" +
-	"\rfire_schedule\x187 \x01(\v2!.fastqueue.fsm.admin.FireScheduleH\x00R\ffireSchedule\x12d\n" +
-	"\x15put_customer_schedule\x18P \x01(\v2(.fastqueue.fsm.admin.PutCustomerScheduleB\x04\x88\xb5\x18\aH\x00R\x13putCustomerSchedule\x12p\n" +
-	"\x19delete_customer_schedules\x18Q \x01(\v2,.fastqueue.fsm.admin.DeleteCustomerSchedulesB\x04\x88\xb5\x18\aH\x00R\x17deleteCustomerSchedules\x12j\n" +
-	"\x17fire_customer_schedules\x18R \x01(\v2*.fastqueue.fsm.admin.FireCustomerSchedulesB\x04\x88\xb5\x18\aH\x00R\x15fireCustomerSchedules\x12?\n" +
+	"\rfire_schedule\x187 \x01(\v2!.fastqueue.fsm.admin.FireScheduleH\x00R\ffireSchedule\x12^\n" +
+	"\x15put_customer_schedule\x18P \x01(\v2(.fastqueue.fsm.admin.PutCustomerScheduleH\x00R\x13putCustomerSchedule\x12j\n" +
+	"\x19delete_customer_schedules\x18Q \x01(\v2,.fastqueue.fsm.admin.DeleteCustomerSchedulesH\x00R\x17deleteCustomerSchedules\x12d\n" +
+	"\x17fire_customer_schedules\x18R \x01(\v2*.fastqueue.fsm.admin.FireCustomerSchedulesH\x00R\x15fireCustomerSchedules\x12?\n" +
 	"\n" +
 	"create_set\x188 \x01(\v2\x1e.fastqueue.fsm.admin.CreateSetH\x00R\tcreateSet\x129\n" +
 	"\bseal_set\x189 \x01(\v2\x1c.fastqueue.fsm.admin.SealSetH\x00R\asealSet\x12?\n" +
@@ -1573,7 +1573,7 @@ const file_fsm_fsmpb_command_proto_rawDesc = "" +
 	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\x12\x16\n" +
 	"\x06number\x18\x03 \x01(\x04R\x06number\x12\x1f\n" +
 	"\vlowest_open\x18\x04 \x01(\x04R\n" +
-	"lowestOpenJ\x04\b\x01\x10\x02\"\x97\n" +
+	"lowestOpenJ\x04\b\x01\x10\x02\"\x91\n" +
 	"\n" +
 	"\x06Result\x12*\n" +
 	"\x05error\x18\x01 \x01(\v2\x14.fastqueue.fsm.ErrorR\x05error\x123\n" +
@@ -1600,8 +1600,8 @@ const file_fsm_fsmpb_command_proto_rawDesc = "" +
 	"\tsignalled\x18\x1a \x01(\x04H\x00R\tsignalled\x12\x1f\n" +
 	"\n" +
 	"was_paused\x18\x1b \x01(\bH\x00R\twasPaused\x126\n" +
-	"\x05quota\x18\x1c \x01(\v2\x1e.fastqueue.fsm.admin.QuotaInfoH\x00R\x05quota\x123\n" +
-	"\x11deleted_schedules\x18( \x01(\x04B\x04\x88\xb5\x18\aH\x00R\x10deletedSchedulesB\a\n" +
+	"\x05quota\x18\x1c \x01(\v2\x1e.fastqueue.fsm.admin.QuotaInfoH\x00R\x05quota\x12-\n" +
+	"\x11deleted_schedules\x18( \x01(\x04H\x00R\x10deletedSchedulesB\a\n" +
 	"\x05value*D\n" +
 	"\bReplayed\x12\x10\n" +
 	"\fNOT_REPLAYED\x10\x00\x12\x0e\n" +
@@ -1796,7 +1796,6 @@ func file_fsm_fsmpb_command_proto_init() {
 		return
 	}
 	file_fsm_fsmpb_admin_proto_init()
-	file_fsm_fsmpb_level_proto_init()
 	file_fsm_fsmpb_merged_proto_init()
 	file_fsm_fsmpb_message_proto_init()
 	file_fsm_fsmpb_set_proto_init()

@@ -544,7 +544,7 @@ var File_fsm_fsmpb_merged_proto protoreflect.FileDescriptor
 
 const file_fsm_fsmpb_merged_proto_rawDesc = "" +
 	"\n" +
-	"\x16fsm/fsmpb/merged.proto\x12\rfastqueue.fsm\x1a\x15fsm/fsmpb/level.proto\x1a\x17fsm/fsmpb/message.proto\x1a\x14fsm/fsmpb/step.proto\"9\n" +
+	"\x16fsm/fsmpb/merged.proto\x12\rfastqueue.fsm\x1a\x17fsm/fsmpb/message.proto\x1a\x14fsm/fsmpb/step.proto\"9\n" +
 	"\x06Merged\x12)\n" +
 	"\x05parts\x18\x02 \x03(\v2\x13.fastqueue.fsm.PartR\x05partsJ\x04\b\x01\x10\x02\"\xa7\x01\n" +
 	"\x04Part\x12\x18\n" +
@@ -555,7 +555,7 @@ const file_fsm_fsmpb_merged_proto_rawDesc = "" +
 	"operations\x18\x03 \x03(\v2\x18.fastqueue.fsm.OperationR\n" +
 	"operations\x12\x14\n" +
 	"\x05queue\x18\x04 \x01(\tR\x05queue\x12\x14\n" +
-	"\x05after\x18\x05 \x03(\x04R\x05after\"\x86\x05\n" +
+	"\x05after\x18\x05 \x03(\x04R\x05after\"\x80\x05\n" +
 	"\tOperation\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x17\n" +
 	"\atime_ms\x18\x02 \x01(\x03R\x06timeMs\x12-\n" +
@@ -572,8 +572,8 @@ const file_fsm_fsmpb_merged_proto_rawDesc = "" +
 	"\boverflow\x18\v \x01(\bR\boverflow\x124\n" +
 	"\x06signal\x18\f \x01(\v2\x1c.fastqueue.fsm.SignalMessageR\x06signal\x12%\n" +
 	"\x0eunread_signals\x18\r \x03(\rR\runreadSignals\x12\x19\n" +
-	"\ball_read\x18\x0e \x01(\bR\aallRead\x123\n" +
-	"\x06output\x18\x14 \x01(\v2\x15.fastqueue.fsm.OutputB\x04\x88\xb5\x18\aR\x06output\"H\n" +
+	"\ball_read\x18\x0e \x01(\bR\aallRead\x12-\n" +
+	"\x06output\x18\x14 \x01(\v2\x15.fastqueue.fsm.OutputR\x06output\"H\n" +
 	"\fMergedResult\x128\n" +
 	"\aresults\x18\x01 \x03(\v2\x1e.fastqueue.fsm.OperationResultR\aresults\"\xcc\x02\n" +
 	"\x0fOperationResult\x12*\n" +
@@ -655,7 +655,6 @@ func file_fsm_fsmpb_merged_proto_init() {
 	if File_fsm_fsmpb_merged_proto != nil {
 		return
 	}
-	file_fsm_fsmpb_level_proto_init()
 	file_fsm_fsmpb_message_proto_init()
 	file_fsm_fsmpb_step_proto_init()
 	type x struct{}

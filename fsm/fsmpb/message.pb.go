@@ -608,7 +608,7 @@ type NewMessage struct {
 	KeepS            *uint32                `protobuf:"varint,6,opt,name=keep_s,json=keepS,proto3,oneof" json:"keep_s,omitempty"`    // how long the job stays when it is finished. Absent: keep_finished of the queue
 	Set              string                 `protobuf:"bytes,7,opt,name=set,proto3" json:"set,omitempty"`                            // Set.name. Empty: none
 	IfExists         IfExists               `protobuf:"varint,8,opt,name=if_exists,json=ifExists,proto3,enum=fastqueue.fsm.IfExists" json:"if_exists,omitempty"`
-	NeedsLevel_4     bool                   `protobuf:"varint,9,opt,name=needs_level_4,json=needsLevel4,proto3" json:"needs_level_4,omitempty"`                 // with ONCE and AS_SIGNAL, which a member of 0.7 rejects without it
+	NeedsLevel_4     bool                   `protobuf:"varint,9,opt,name=needs_level_4,json=needsLevel4,proto3" json:"needs_level_4,omitempty"`                 // with ONCE and AS_SIGNAL, which are rejected without it
 	Omitted          *OmittedContent        `protobuf:"bytes,10,opt,name=omitted,proto3" json:"omitted,omitempty"`                                              // replaces content in a probe. See fsm/probe.go
 	Continues        string                 `protobuf:"bytes,11,opt,name=continues,proto3" json:"continues,omitempty"`                                          // the queue of the job that a direct send continues. See fsm/quota_continue.go
 	OverflowOwnQueue bool                   `protobuf:"varint,12,opt,name=overflow_own_queue,json=overflowOwnQueue,proto3" json:"overflow_own_queue,omitempty"` // in that queue, the message has the room of children
@@ -3537,7 +3537,7 @@ type QueueSettings struct {
 	Labels               []string               `protobuf:"bytes,46,rep,name=labels,proto3" json:"labels,omitempty"`                                                                // sorted. See fsm/label.go
 	Workflow             uint32                 `protobuf:"varint,30,opt,name=workflow,proto3" json:"workflow,omitempty"`                                                           // 1: see fsm/workflow.go
 	OnDead               string                 `protobuf:"bytes,31,opt,name=on_dead,json=onDead,proto3" json:"on_dead,omitempty"`                                                  // name of the queue that gets a notice of each death
-	Edition              uint32                 `protobuf:"varint,32,opt,name=edition,proto3" json:"edition,omitempty"`                                                             // 0: the first one. See fsm/edition.go
+	Edition              uint32                 `protobuf:"varint,32,opt,name=edition,proto3" json:"edition,omitempty"`                                                             // 2 in each queue that stores jobs. See fsm/upgrade.go
 	Limiter              uint32                 `protobuf:"varint,33,opt,name=limiter,proto3" json:"limiter,omitempty"`                                                             // 1: it stores nothing, and limits its members. Never changes
 	LimitedBy            string                 `protobuf:"bytes,34,opt,name=limited_by,json=limitedBy,proto3" json:"limited_by,omitempty"`                                         // the name of an existing limiter. Empty: none
 	MaxSchedules         uint32                 `protobuf:"varint,45,opt,name=max_schedules,json=maxSchedules,proto3" json:"max_schedules,omitempty"`                               // see fsm/customer_schedule.go
@@ -6039,7 +6039,7 @@ var File_fsm_fsmpb_message_proto protoreflect.FileDescriptor
 
 const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\n" +
-	"\x17fsm/fsmpb/message.proto\x12\rfastqueue.fsm\x1a\x15fsm/fsmpb/level.proto\x1a\x14fsm/fsmpb/step.proto\"\xd1\x01\n" +
+	"\x17fsm/fsmpb/message.proto\x12\rfastqueue.fsm\x1a\x14fsm/fsmpb/step.proto\"\xd1\x01\n" +
 	"\tPrincipal\x12\x12\n" +
 	"\x04name\x18\x03 \x01(\tR\x04name\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\x04R\x04user\x12\x18\n" +
@@ -6104,7 +6104,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x05tries\x18\t \x01(\bR\x05tries\x12\x1c\n" +
 	"\trollbacks\x18\n" +
 	" \x01(\bR\trollbacksB\x17\n" +
-	"\x15_visibility_timeout_s\"\xcb\x03\n" +
+	"\x15_visibility_timeout_s\"\xbf\x03\n" +
 	"\rDeleteMessage\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x122\n" +
 	"\breceipts\x18\x02 \x03(\v2\x16.fastqueue.fsm.ReceiptR\breceipts\x120\n" +
@@ -6114,12 +6114,12 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\boverflow\x18\x06 \x01(\bR\boverflow\x12%\n" +
 	"\x0eunread_signals\x18\a \x03(\rR\runreadSignals\x12\x19\n" +
 	"\ball_read\x18\b \x01(\bR\aallRead\x12-\n" +
-	"\x06cancel\x18\t \x01(\v2\x15.fastqueue.fsm.CancelR\x06cancel\x12\x1a\n" +
-	"\x05erase\x18\x15 \x01(\bB\x04\x88\xb5\x18\aR\x05erase\x123\n" +
-	"\x06output\x18\x14 \x01(\v2\x15.fastqueue.fsm.OutputB\x04\x88\xb5\x18\aR\x06output\"c\n" +
+	"\x06cancel\x18\t \x01(\v2\x15.fastqueue.fsm.CancelR\x06cancel\x12\x14\n" +
+	"\x05erase\x18\x15 \x01(\bR\x05erase\x12-\n" +
+	"\x06output\x18\x14 \x01(\v2\x15.fastqueue.fsm.OutputR\x06output\"c\n" +
 	"\x10ChangeVisibility\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x129\n" +
-	"\achanges\x18\x02 \x03(\v2\x1f.fastqueue.fsm.VisibilityChangeR\achanges\"\xe3\x03\n" +
+	"\achanges\x18\x02 \x03(\v2\x1f.fastqueue.fsm.VisibilityChangeR\achanges\"\xdd\x03\n" +
 	"\x10VisibilityChange\x120\n" +
 	"\areceipt\x18\x01 \x01(\v2\x16.fastqueue.fsm.ReceiptR\areceipt\x120\n" +
 	"\x14visibility_timeout_s\x18\x02 \x01(\rR\x12visibilityTimeoutS\x12\x18\n" +
@@ -6129,13 +6129,13 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x03try\x18\x06 \x01(\v2\x12.fastqueue.fsm.TryR\x03try\x120\n" +
 	"\x04send\x18\a \x03(\v2\x1c.fastqueue.fsm.QueuedMessageR\x04send\x12:\n" +
 	"\brollback\x18\b \x01(\v2\x1e.fastqueue.fsm.RollbackOptionsR\brollback\x121\n" +
-	"\x05pause\x18\t \x01(\v2\x1b.fastqueue.fsm.PauseRequestR\x05pause\x123\n" +
-	"\x06output\x18\x14 \x01(\v2\x15.fastqueue.fsm.OutputB\x04\x88\xb5\x18\aR\x06outputB\v\n" +
+	"\x05pause\x18\t \x01(\v2\x1b.fastqueue.fsm.PauseRequestR\x05pause\x12-\n" +
+	"\x06output\x18\x14 \x01(\v2\x15.fastqueue.fsm.OutputR\x06outputB\v\n" +
 	"\t_progress\"\xa5\x01\n" +
 	"\rReturnMessage\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x126\n" +
 	"\areturns\x18\x02 \x03(\v2\x1c.fastqueue.fsm.MessageReturnR\areturns\x12F\n" +
-	"\x0fidempotency_key\x18\x03 \x01(\v2\x1d.fastqueue.fsm.IdempotencyKeyR\x0eidempotencyKey\"\xdf\x06\n" +
+	"\x0fidempotency_key\x18\x03 \x01(\v2\x1d.fastqueue.fsm.IdempotencyKeyR\x0eidempotencyKey\"\xc7\x06\n" +
 	"\rMessageReturn\x120\n" +
 	"\areceipt\x18\x01 \x01(\v2\x16.fastqueue.fsm.ReceiptR\areceipt\x12\x14\n" +
 	"\x05error\x18\x02 \x01(\tR\x05error\x12\x1c\n" +
@@ -6159,32 +6159,32 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x05pause\x18\x11 \x01(\v2\x1b.fastqueue.fsm.PauseRequestR\x05pause\x12\x1c\n" +
 	"\ttechnical\x18\x12 \x01(\bR\ttechnical\x12\x17\n" +
 	"\x04body\x18\x13 \x01(\tH\x01R\x04body\x88\x01\x01\x12\x14\n" +
-	"\x05rerun\x18\x14 \x01(\bR\x05rerun\x12%\n" +
-	"\vonly_failed\x18\x1e \x01(\bB\x04\x88\xb5\x18\aR\n" +
-	"onlyFailed\x12\x1a\n" +
-	"\x05force\x18\x1f \x01(\bB\x04\x88\xb5\x18\aR\x05force\x120\n" +
-	"\x05claim\x18# \x01(\v2\x14.fastqueue.fsm.ClaimB\x04\x88\xb5\x18\aR\x05claim\x123\n" +
-	"\x06output\x18( \x01(\v2\x15.fastqueue.fsm.OutputB\x04\x88\xb5\x18\aR\x06outputB\n" +
+	"\x05rerun\x18\x14 \x01(\bR\x05rerun\x12\x1f\n" +
+	"\vonly_failed\x18\x1e \x01(\bR\n" +
+	"onlyFailed\x12\x14\n" +
+	"\x05force\x18\x1f \x01(\bR\x05force\x12*\n" +
+	"\x05claim\x18# \x01(\v2\x14.fastqueue.fsm.ClaimR\x05claim\x12-\n" +
+	"\x06output\x18( \x01(\v2\x15.fastqueue.fsm.OutputR\x06outputB\n" +
 	"\n" +
 	"\b_delay_sB\a\n" +
-	"\x05_body\"@\n" +
-	"\x06Output\x12\x1c\n" +
-	"\x06offset\x18\x01 \x01(\x04B\x04\x88\xb5\x18\aR\x06offset\x12\x18\n" +
-	"\x04text\x18\x02 \x01(\fB\x04\x88\xb5\x18\aR\x04text\"_\n" +
-	"\vOutputChunk\x12\x1e\n" +
-	"\aattempt\x18\x01 \x01(\rB\x04\x88\xb5\x18\aR\aattempt\x12\x16\n" +
-	"\x03end\x18\x02 \x01(\x04B\x04\x88\xb5\x18\aR\x03end\x12\x18\n" +
-	"\x04text\x18\x03 \x01(\fB\x04\x88\xb5\x18\aR\x04text\"\xbe\x01\n" +
+	"\x05_body\"4\n" +
+	"\x06Output\x12\x16\n" +
+	"\x06offset\x18\x01 \x01(\x04R\x06offset\x12\x12\n" +
+	"\x04text\x18\x02 \x01(\fR\x04text\"M\n" +
+	"\vOutputChunk\x12\x18\n" +
+	"\aattempt\x18\x01 \x01(\rR\aattempt\x12\x10\n" +
+	"\x03end\x18\x02 \x01(\x04R\x03end\x12\x12\n" +
+	"\x04text\x18\x03 \x01(\fR\x04text\"\xa0\x01\n" +
 	"\n" +
-	"OutputPage\x128\n" +
-	"\x06chunks\x18\x01 \x03(\v2\x1a.fastqueue.fsm.OutputChunkB\x04\x88\xb5\x18\aR\x06chunks\x12\x1c\n" +
-	"\x06weight\x18\x02 \x01(\rB\x04\x88\xb5\x18\aR\x06weight\x12\x1e\n" +
-	"\adropped\x18\x03 \x01(\x04B\x04\x88\xb5\x18\aR\adropped\x12\x18\n" +
-	"\x04ends\x18\x04 \x03(\x04B\x04\x88\xb5\x18\aR\x04ends\x12\x1e\n" +
-	"\aweights\x18\x05 \x03(\rB\x04\x88\xb5\x18\aR\aweights\"[\n" +
-	"\x05Claim\x12\x16\n" +
-	"\x03key\x18\x01 \x01(\tB\x04\x88\xb5\x18\aR\x03key\x12:\n" +
-	"\tif_exists\x18\x02 \x01(\x0e2\x17.fastqueue.fsm.IfExistsB\x04\x88\xb5\x18\aR\bifExists\"\xf3\x03\n" +
+	"OutputPage\x122\n" +
+	"\x06chunks\x18\x01 \x03(\v2\x1a.fastqueue.fsm.OutputChunkR\x06chunks\x12\x16\n" +
+	"\x06weight\x18\x02 \x01(\rR\x06weight\x12\x18\n" +
+	"\adropped\x18\x03 \x01(\x04R\adropped\x12\x12\n" +
+	"\x04ends\x18\x04 \x03(\x04R\x04ends\x12\x18\n" +
+	"\aweights\x18\x05 \x03(\rR\aweights\"O\n" +
+	"\x05Claim\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x124\n" +
+	"\tif_exists\x18\x02 \x01(\x0e2\x17.fastqueue.fsm.IfExistsR\bifExists\"\xdb\x03\n" +
 	"\x04Wait\x12+\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x17.fastqueue.fsm.StepKindR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
@@ -6198,11 +6198,11 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\vhas_timeout\x18\t \x01(\bR\n" +
 	"hasTimeout\x12:\n" +
 	"\brollback\x18\n" +
-	" \x01(\v2\x1e.fastqueue.fsm.RollbackOptionsR\brollback\x12!\n" +
-	"\treplay_ms\x18\v \x01(\rB\x04\x88\xb5\x18\aR\breplayMs\x12 \n" +
-	"\bparallel\x18\f \x01(\bB\x04\x88\xb5\x18\aR\bparallel\x12\x18\n" +
-	"\x04meta\x18\x14 \x01(\tB\x04\x88\xb5\x18\aR\x04meta\x12\x18\n" +
-	"\x04read\x18\x15 \x01(\rB\x04\x88\xb5\x18\aR\x04readB\v\n" +
+	" \x01(\v2\x1e.fastqueue.fsm.RollbackOptionsR\brollback\x12\x1b\n" +
+	"\treplay_ms\x18\v \x01(\rR\breplayMs\x12\x1a\n" +
+	"\bparallel\x18\f \x01(\bR\bparallel\x12\x12\n" +
+	"\x04meta\x18\x14 \x01(\tR\x04meta\x12\x12\n" +
+	"\x04read\x18\x15 \x01(\rR\x04readB\v\n" +
 	"\t_progress\"h\n" +
 	"\x0fRollbackOptions\x12=\n" +
 	"\von_rollback\x18\x01 \x01(\v2\x1c.fastqueue.fsm.QueuedMessageR\n" +
@@ -6218,15 +6218,15 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x05force\x18\x01 \x01(\bR\x05force\x12!\n" +
 	"\fkeep_signals\x18\x02 \x01(\bR\vkeepSignals\"-\n" +
 	"\rUnreadSignals\x12\x1c\n" +
-	"\tpositions\x18\x01 \x03(\rR\tpositions\"\xb0\x01\n" +
+	"\tpositions\x18\x01 \x03(\rR\tpositions\"\xaa\x01\n" +
 	"\aRestart\x12\x12\n" +
 	"\x04body\x18\x01 \x01(\tR\x04body\x120\n" +
 	"\x04send\x18\x02 \x03(\v2\x1c.fastqueue.fsm.QueuedMessageR\x04send\x12%\n" +
 	"\x0eunread_signals\x18\x03 \x03(\rR\runreadSignals\x12\x1e\n" +
 	"\n" +
 	"unreported\x18\x04 \x01(\bR\n" +
-	"unreported\x12\x18\n" +
-	"\x04meta\x18\x05 \x01(\tB\x04\x88\xb5\x18\aR\x04meta\"\x90\x02\n" +
+	"unreported\x12\x12\n" +
+	"\x04meta\x18\x05 \x01(\tR\x04meta\"\x90\x02\n" +
 	"\rSignalMessage\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12(\n" +
 	"\x03job\x18\x02 \x01(\v2\x16.fastqueue.fsm.ReceiptR\x03job\x12\x12\n" +
@@ -6235,7 +6235,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x0fidempotency_key\x18\x05 \x01(\v2\x1d.fastqueue.fsm.IdempotencyKeyR\x0eidempotencyKey\x12\x12\n" +
 	"\x04stop\x18\x06 \x01(\bR\x04stop\x12\x14\n" +
 	"\x05force\x18\a \x01(\bR\x05force\x12#\n" +
-	"\rbefore_commit\x18\b \x01(\bR\fbeforeCommit\"\xcb\x01\n" +
+	"\rbefore_commit\x18\b \x01(\bR\fbeforeCommit\"\xc5\x01\n" +
 	"\aReceipt\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\x04R\x05queue\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\x04R\x06number\x12\x1a\n" +
@@ -6243,8 +6243,8 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x03key\x18\x04 \x01(\tR\x03key\x12\x14\n" +
 	"\x05group\x18\x05 \x01(\tR\x05group\x12\x18\n" +
 	"\alenient\x18\x06 \x01(\bR\alenient\x12\x14\n" +
-	"\x05ended\x18\a \x01(\bR\x05ended\x12\x1e\n" +
-	"\aversion\x18\b \x01(\tB\x04\x88\xb5\x18\aR\aversion\"\xd8\x01\n" +
+	"\x05ended\x18\a \x01(\bR\x05ended\x12\x18\n" +
+	"\aversion\x18\b \x01(\tR\aversion\"\xd8\x01\n" +
 	"\x05Error\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\x04R\x05count\x12\x14\n" +
@@ -6267,7 +6267,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\rSendException\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\rR\x05index\x12\x1c\n" +
 	"\tduplicate\x18\x02 \x01(\x04R\tduplicate\x12*\n" +
-	"\x05error\x18\x03 \x01(\v2\x14.fastqueue.fsm.ErrorR\x05error\"\x8e\x03\n" +
+	"\x05error\x18\x03 \x01(\v2\x14.fastqueue.fsm.ErrorR\x05error\"\x88\x03\n" +
 	"\rReceiveResult\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\x04R\x05queue\x127\n" +
 	"\n" +
@@ -6281,9 +6281,9 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\fmax_attempts\x18\x06 \x01(\rH\x00R\vmaxAttempts\x88\x01\x01\x12\x1f\n" +
 	"\bworkflow\x18\a \x01(\bH\x01R\bworkflow\x88\x01\x01\x12\x1c\n" +
 	"\trollbacks\x18\b \x01(\bR\trollbacks\x12\x18\n" +
-	"\aedition\x18\t \x01(\rR\aedition\x12\x1a\n" +
+	"\aedition\x18\t \x01(\rR\aedition\x12\x14\n" +
 	"\x05level\x18\n" +
-	" \x01(\rB\x04\x88\xb5\x18\aR\x05levelB\x0f\n" +
+	" \x01(\rR\x05levelB\x0f\n" +
 	"\r_max_attemptsB\v\n" +
 	"\t_workflow\"\xa4\x05\n" +
 	"\bDelivery\x12\x16\n" +
@@ -6310,13 +6310,13 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\thas_tries\x18\x12 \x01(\bR\bhasTries\x12(\n" +
 	"\x05tries\x18\x13 \x03(\v2\x12.fastqueue.fsm.TryR\x05tries\x12!\n" +
 	"\fheld_signals\x18\x14 \x01(\rR\vheldSignals\x12\x1a\n" +
-	"\brestarts\x18\x15 \x01(\rR\brestarts\"\xc3\x01\n" +
+	"\brestarts\x18\x15 \x01(\rR\brestarts\"\xbd\x01\n" +
 	"\fDeleteResult\x12,\n" +
 	"\x06errors\x18\x01 \x03(\v2\x14.fastqueue.fsm.ErrorR\x06errors\x12-\n" +
 	"\x04sent\x18\x02 \x03(\v2\x19.fastqueue.fsm.SendResultR\x04sent\x122\n" +
-	"\bwarnings\x18\x03 \x03(\v2\x16.fastqueue.fsm.WarningR\bwarnings\x12\"\n" +
+	"\bwarnings\x18\x03 \x03(\v2\x16.fastqueue.fsm.WarningR\bwarnings\x12\x1c\n" +
 	"\tinterrupt\x18\n" +
-	" \x03(\rB\x04\x88\xb5\x18\aR\tinterrupt\"J\n" +
+	" \x03(\rR\tinterrupt\"J\n" +
 	"\fReturnResult\x12:\n" +
 	"\bmessages\x18\x01 \x03(\v2\x1e.fastqueue.fsm.ReturnedMessageR\bmessages\"\x87\x02\n" +
 	"\x0fReturnedMessage\x12*\n" +
@@ -6348,7 +6348,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\fR\x04name\x12!\n" +
 	"\frequest_hash\x18\x03 \x01(\fR\vrequestHash\x12\x16\n" +
-	"\x06result\x18\x04 \x01(\fR\x06result\"\xf0\n" +
+	"\x06result\x18\x04 \x01(\fR\x06result\"\xde\n" +
 	"\n" +
 	"\rQueueSettings\x12\x1d\n" +
 	"\n" +
@@ -6383,19 +6383,19 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x0efresh_attempts\x18\x1a \x01(\rR\rfreshAttempts\x12\x14\n" +
 	"\x05topic\x18\x1b \x01(\rR\x05topic\x12\x16\n" +
 	"\x06topics\x18\x1c \x03(\tR\x06topics\x12+\n" +
-	"\x12delete_when_idle_s\x18\x1d \x01(\rR\x0fdeleteWhenIdleS\x12\x1c\n" +
-	"\x06labels\x18. \x03(\tB\x04\x88\xb5\x18\aR\x06labels\x12\x1a\n" +
+	"\x12delete_when_idle_s\x18\x1d \x01(\rR\x0fdeleteWhenIdleS\x12\x16\n" +
+	"\x06labels\x18. \x03(\tR\x06labels\x12\x1a\n" +
 	"\bworkflow\x18\x1e \x01(\rR\bworkflow\x12\x17\n" +
 	"\aon_dead\x18\x1f \x01(\tR\x06onDead\x12\x18\n" +
 	"\aedition\x18  \x01(\rR\aedition\x12\x18\n" +
 	"\alimiter\x18! \x01(\rR\alimiter\x12\x1d\n" +
 	"\n" +
-	"limited_by\x18\" \x01(\tR\tlimitedBy\x12)\n" +
-	"\rmax_schedules\x18- \x01(\rB\x04\x88\xb5\x18\aR\fmaxSchedules\x12*\n" +
-	"\rinterruptible\x18# \x01(\rB\x04\x88\xb5\x18\aR\rinterruptible\"/\n" +
+	"limited_by\x18\" \x01(\tR\tlimitedBy\x12#\n" +
+	"\rmax_schedules\x18- \x01(\rR\fmaxSchedules\x12$\n" +
+	"\rinterruptible\x18# \x01(\rR\rinterruptible\"/\n" +
 	"\x03Tag\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value\"\xea\x10\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"\xae\x10\n" +
 	"\x05Queue\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x128\n" +
@@ -6453,32 +6453,32 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x0ewaiting_groups\x18, \x01(\x04R\rwaitingGroups\x12!\n" +
 	"\ffull_targets\x18- \x03(\x04R\vfullTargets\x12#\n" +
 	"\rwaiting_ready\x18. \x01(\x04R\fwaitingReady\x12\x1b\n" +
-	"\tserved_ms\x18/ \x01(\x03R\bservedMs\x12-\n" +
-	"\x0fself_registered\x180 \x01(\bB\x04\x88\xb5\x18\aR\x0eselfRegistered\x12'\n" +
-	"\fprotected_ms\x181 \x01(\x03B\x04\x88\xb5\x18\aR\vprotectedMs\x12#\n" +
+	"\tserved_ms\x18/ \x01(\x03R\bservedMs\x12'\n" +
+	"\x0fself_registered\x180 \x01(\bR\x0eselfRegistered\x12!\n" +
+	"\fprotected_ms\x181 \x01(\x03R\vprotectedMs\x12\x1d\n" +
 	"\n" +
-	"turns_left\x182 \x01(\x04B\x04\x88\xb5\x18\aR\tturnsLeft\x12)\n" +
-	"\rclaimed_group\x183 \x01(\x04B\x04\x88\xb5\x18\aR\fclaimedGroup\x12P\n" +
-	"\x11full_target_watch\x184 \x01(\v2\x1e.fastqueue.fsm.FullTargetWatchB\x04\x88\xb5\x18\aR\x0ffullTargetWatch\x12>\n" +
-	"\vplain_pause\x18< \x01(\v2\x17.fastqueue.fsm.JobPauseB\x04\x88\xb5\x18\aR\n" +
-	"plainPause\x12D\n" +
-	"\tschedules\x18U \x01(\v2 .fastqueue.fsm.CustomerSchedulesB\x04\x88\xb5\x18\aR\tschedules\x12<\n" +
-	"\tunindexed\x18V \x01(\v2\x18.fastqueue.fsm.UnindexedB\x04\x88\xb5\x18\aR\tunindexed\x124\n" +
-	"\akey_use\x18A \x01(\x0e2\x15.fastqueue.fsm.KeyUseB\x04\x88\xb5\x18\aR\x06keyUse\x12#\n" +
+	"turns_left\x182 \x01(\x04R\tturnsLeft\x12#\n" +
+	"\rclaimed_group\x183 \x01(\x04R\fclaimedGroup\x12J\n" +
+	"\x11full_target_watch\x184 \x01(\v2\x1e.fastqueue.fsm.FullTargetWatchR\x0ffullTargetWatch\x128\n" +
+	"\vplain_pause\x18< \x01(\v2\x17.fastqueue.fsm.JobPauseR\n" +
+	"plainPause\x12>\n" +
+	"\tschedules\x18U \x01(\v2 .fastqueue.fsm.CustomerSchedulesR\tschedules\x126\n" +
+	"\tunindexed\x18V \x01(\v2\x18.fastqueue.fsm.UnindexedR\tunindexed\x12.\n" +
+	"\akey_use\x18A \x01(\x0e2\x15.fastqueue.fsm.KeyUseR\x06keyUse\x12\x1d\n" +
 	"\n" +
-	"had_output\x18F \x01(\bB\x04\x88\xb5\x18\aR\thadOutput\"\x8d\x01\n" +
-	"\x11CustomerSchedules\x12\x1a\n" +
-	"\x05count\x18\x01 \x01(\x04B\x04\x88\xb5\x18\aR\x05count\x12\x1a\n" +
-	"\x05bytes\x18\x02 \x01(\x03B\x04\x88\xb5\x18\aR\x05bytes\x12\x1f\n" +
-	"\bfirst_ms\x18\x03 \x01(\x03B\x04\x88\xb5\x18\aR\afirstMs\x12\x1f\n" +
-	"\bfirst_id\x18\x04 \x01(\tB\x04\x88\xb5\x18\aR\afirstId\"\\\n" +
-	"\tUnindexed\x12\x1a\n" +
-	"\x05first\x18\x01 \x01(\x04B\x04\x88\xb5\x18\aR\x05first\x12\x16\n" +
-	"\x03end\x18\x02 \x01(\x04B\x04\x88\xb5\x18\aR\x03end\x12\x1b\n" +
-	"\x06due_ms\x18\x03 \x01(\x03B\x04\x88\xb5\x18\aR\x05dueMs\"G\n" +
-	"\x0fFullTargetWatch\x12\x18\n" +
-	"\x04jobs\x18\x01 \x01(\x04B\x04\x88\xb5\x18\aR\x04jobs\x12\x1a\n" +
-	"\x05stuck\x18\x02 \x01(\bB\x04\x88\xb5\x18\aR\x05stuck\"b\n" +
+	"had_output\x18F \x01(\bR\thadOutput\"u\n" +
+	"\x11CustomerSchedules\x12\x14\n" +
+	"\x05count\x18\x01 \x01(\x04R\x05count\x12\x14\n" +
+	"\x05bytes\x18\x02 \x01(\x03R\x05bytes\x12\x19\n" +
+	"\bfirst_ms\x18\x03 \x01(\x03R\afirstMs\x12\x19\n" +
+	"\bfirst_id\x18\x04 \x01(\tR\afirstId\"J\n" +
+	"\tUnindexed\x12\x14\n" +
+	"\x05first\x18\x01 \x01(\x04R\x05first\x12\x10\n" +
+	"\x03end\x18\x02 \x01(\x04R\x03end\x12\x15\n" +
+	"\x06due_ms\x18\x03 \x01(\x03R\x05dueMs\";\n" +
+	"\x0fFullTargetWatch\x12\x12\n" +
+	"\x04jobs\x18\x01 \x01(\x04R\x04jobs\x12\x14\n" +
+	"\x05stuck\x18\x02 \x01(\bR\x05stuck\"b\n" +
 	"\aLimiter\x12)\n" +
 	"\x04line\x18\x01 \x03(\v2\x15.fastqueue.fsm.TicketR\x04line\x12\x16\n" +
 	"\x06leased\x18\x02 \x01(\x04R\x06leased\x12\x14\n" +
@@ -6498,12 +6498,12 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\bblocking\x18\x01 \x03(\tR\bblocking\x12\x16\n" +
 	"\x06missed\x18\x02 \x01(\x04R\x06missed\x12\x1c\n" +
 	"\tpublished\x18\x03 \x01(\x04R\tpublished\x12\x18\n" +
-	"\aunheard\x18\x04 \x01(\x04R\aunheard\"}\n" +
+	"\aunheard\x18\x04 \x01(\x04R\aunheard\"w\n" +
 	"\bKeyIndex\x12\x12\n" +
 	"\x04open\x18\x01 \x01(\x04R\x04open\x12\x14\n" +
 	"\x05ended\x18\x02 \x01(\x04R\x05ended\x12\x18\n" +
-	"\ahighest\x18\x03 \x01(\x04R\ahighest\x12-\n" +
-	"\x0fhighest_awaited\x18\x04 \x01(\x04B\x04\x88\xb5\x18\aR\x0ehighestAwaited\"\x9e\x01\n" +
+	"\ahighest\x18\x03 \x01(\x04R\ahighest\x12'\n" +
+	"\x0fhighest_awaited\x18\x04 \x01(\x04R\x0ehighestAwaited\"\x9e\x01\n" +
 	"\n" +
 	"GroupRates\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\x04R\x05count\x12\x15\n" +
@@ -6512,15 +6512,15 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"reviewFrom\x12\x16\n" +
 	"\x06paused\x18\x04 \x01(\x04R\x06paused\x12\x14\n" +
 	"\x05lifts\x18\x05 \x01(\x04R\x05lifts\x12\x14\n" +
-	"\x05lines\x18\x06 \x01(\x04R\x05lines\"\x92\x02\n" +
+	"\x05lines\x18\x06 \x01(\x04R\x05lines\"\x8c\x02\n" +
 	"\tGroupRate\x12,\n" +
 	"\x06recent\x18\x01 \x03(\v2\x14.fastqueue.fsm.BurstR\x06recent\x12\x18\n" +
 	"\alimited\x18\x02 \x01(\bR\alimited\x12\x15\n" +
 	"\x06due_ms\x18\x03 \x01(\x03R\x05dueMs\x12-\n" +
 	"\x05pause\x18\x04 \x01(\v2\x17.fastqueue.fsm.JobPauseR\x05pause\x12\x14\n" +
 	"\x05lifts\x18\x05 \x01(\x04R\x05lifts\x12)\n" +
-	"\x04line\x18\x06 \x03(\v2\x15.fastqueue.fsm.TicketR\x04line\x126\n" +
-	"\aholders\x18\a \x03(\v2\x16.fastqueue.fsm.ReceiptB\x04\x88\xb5\x18\aR\aholders\"\xb3\x01\n" +
+	"\x04line\x18\x06 \x03(\v2\x15.fastqueue.fsm.TicketR\x04line\x120\n" +
+	"\aholders\x18\a \x03(\v2\x16.fastqueue.fsm.ReceiptR\aholders\"\xb3\x01\n" +
 	"\fFinishedJobs\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\x04R\x05count\x12\x14\n" +
 	"\x05notes\x18\x02 \x01(\x04R\x05notes\x12\x14\n" +
@@ -6545,7 +6545,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\alimited\x18\n" +
 	" \x01(\bR\alimited\x12\x16\n" +
 	"\x06paused\x18\v \x01(\bR\x06paused\x12\x14\n" +
-	"\x05waits\x18\f \x01(\bR\x05waits\"\xe6\x03\n" +
+	"\x05waits\x18\f \x01(\bR\x05waits\"\xd4\x03\n" +
 	"\aMessage\x12\x17\n" +
 	"\asent_ms\x18\x01 \x01(\x03R\x06sentMs\x12\x18\n" +
 	"\acontent\x18\x02 \x01(\fR\acontent\x12\x14\n" +
@@ -6559,15 +6559,15 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x06set_id\x18\n" +
 	" \x01(\x04R\x05setId\x12-\n" +
 	"\x06parent\x18\v \x01(\v2\x15.fastqueue.fsm.ParentR\x06parent\x12\x14\n" +
-	"\x05topic\x18\f \x01(\tR\x05topic\x12\x1e\n" +
-	"\aclaimed\x18\r \x01(\bB\x04\x88\xb5\x18\aR\aclaimed\x12:\n" +
-	"\tif_exists\x18\x14 \x01(\x0e2\x17.fastqueue.fsm.IfExistsB\x04\x88\xb5\x18\aR\bifExists\x125\n" +
-	"\x05holds\x18\x15 \x01(\v2\x19.fastqueue.fsm.QueueGroupB\x04\x88\xb5\x18\aR\x05holdsB\t\n" +
-	"\a_keep_s\"B\n" +
+	"\x05topic\x18\f \x01(\tR\x05topic\x12\x18\n" +
+	"\aclaimed\x18\r \x01(\bR\aclaimed\x124\n" +
+	"\tif_exists\x18\x14 \x01(\x0e2\x17.fastqueue.fsm.IfExistsR\bifExists\x12/\n" +
+	"\x05holds\x18\x15 \x01(\v2\x19.fastqueue.fsm.QueueGroupR\x05holdsB\t\n" +
+	"\a_keep_s\"6\n" +
 	"\n" +
-	"QueueGroup\x12\x1a\n" +
-	"\x05queue\x18\x01 \x01(\x04B\x04\x88\xb5\x18\aR\x05queue\x12\x18\n" +
-	"\x04hash\x18\x02 \x01(\x04B\x04\x88\xb5\x18\aR\x04hash\">\n" +
+	"QueueGroup\x12\x14\n" +
+	"\x05queue\x18\x01 \x01(\x04R\x05queue\x12\x12\n" +
+	"\x04hash\x18\x02 \x01(\x04R\x04hash\">\n" +
 	"\bFailures\x122\n" +
 	"\bfailures\x18\x01 \x03(\v2\x16.fastqueue.fsm.FailureR\bfailures\"\xe3\x01\n" +
 	"\aFailure\x12\x1a\n" +
@@ -6579,33 +6579,33 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x06worker\x18\x05 \x01(\tR\x06worker\x12\x14\n" +
 	"\x05error\x18\x06 \x01(\tR\x05error\x12\x18\n" +
 	"\acounted\x18\a \x01(\bR\acounted\x12\x1b\n" +
-	"\tbacks_off\x18\b \x01(\bR\bbacksOff\"\xd8\x01\n" +
+	"\tbacks_off\x18\b \x01(\bR\bbacksOff\"\xd2\x01\n" +
 	"\aContent\x12\x12\n" +
 	"\x04body\x18\x01 \x01(\tR\x04body\x128\n" +
 	"\n" +
 	"attributes\x18\x02 \x03(\v2\x18.fastqueue.fsm.AttributeR\n" +
 	"attributes\x12!\n" +
 	"\ftrace_header\x18\x03 \x01(\tR\vtraceHeader\x12<\n" +
-	"\vcompensates\x18\x04 \x01(\v2\x1a.fastqueue.fsm.CompensatedR\vcompensates\x12\x1e\n" +
-	"\aplanned\x18\x05 \x01(\tB\x04\x88\xb5\x18\aR\aplanned\"\xad\x01\n" +
+	"\vcompensates\x18\x04 \x01(\v2\x1a.fastqueue.fsm.CompensatedR\vcompensates\x12\x18\n" +
+	"\aplanned\x18\x05 \x01(\tR\aplanned\"\xad\x01\n" +
 	"\vCompensated\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x10\n" +
 	"\x03job\x18\x02 \x01(\x04R\x03job\x12\x12\n" +
 	"\x04step\x18\x03 \x01(\tR\x04step\x12\x16\n" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x17\n" +
 	"\ais_call\x18\x05 \x01(\bR\x06isCall\x121\n" +
-	"\x06values\x18\x06 \x03(\v2\x19.fastqueue.fsm.SavedValueR\x06values\"K\n" +
+	"\x06values\x18\x06 \x03(\v2\x19.fastqueue.fsm.SavedValueR\x06values\"E\n" +
 	"\n" +
 	"SavedValue\x12\x19\n" +
-	"\x05value\x18\x01 \x01(\tH\x00R\x05value\x88\x01\x01\x12\x18\n" +
-	"\x04meta\x18\x02 \x01(\tB\x04\x88\xb5\x18\aR\x04metaB\b\n" +
-	"\x06_value\"\xb3\x01\n" +
+	"\x05value\x18\x01 \x01(\tH\x00R\x05value\x88\x01\x01\x12\x12\n" +
+	"\x04meta\x18\x02 \x01(\tR\x04metaB\b\n" +
+	"\x06_value\"\xad\x01\n" +
 	"\tAttribute\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1b\n" +
 	"\tdata_type\x18\x02 \x01(\tR\bdataType\x12#\n" +
 	"\fstring_value\x18\x03 \x01(\tH\x00R\vstringValue\x12#\n" +
-	"\fbinary_value\x18\x04 \x01(\fH\x00R\vbinaryValue\x12\"\n" +
-	"\tinherited\x18\x05 \x01(\bB\x04\x88\xb5\x18\aR\tinheritedB\a\n" +
+	"\fbinary_value\x18\x04 \x01(\fH\x00R\vbinaryValue\x12\x1c\n" +
+	"\tinherited\x18\x05 \x01(\bR\tinheritedB\a\n" +
 	"\x05value*W\n" +
 	"\x04Verb\x12\v\n" +
 	"\aNOTHING\x10\x00\x12\b\n" +
@@ -6832,7 +6832,6 @@ func file_fsm_fsmpb_message_proto_init() {
 	if File_fsm_fsmpb_message_proto != nil {
 		return
 	}
-	file_fsm_fsmpb_level_proto_init()
 	file_fsm_fsmpb_step_proto_init()
 	file_fsm_fsmpb_message_proto_msgTypes[5].OneofWrappers = []any{}
 	file_fsm_fsmpb_message_proto_msgTypes[8].OneofWrappers = []any{}

@@ -623,7 +623,7 @@ var File_fsm_fsmpb_set_proto protoreflect.FileDescriptor
 
 const file_fsm_fsmpb_set_proto_rawDesc = "" +
 	"\n" +
-	"\x13fsm/fsmpb/set.proto\x12\x13fastqueue.fsm.admin\x1a\x15fsm/fsmpb/level.proto\x1a\x17fsm/fsmpb/message.proto\"j\n" +
+	"\x13fsm/fsmpb/set.proto\x12\x13fastqueue.fsm.admin\x1a\x17fsm/fsmpb/message.proto\"j\n" +
 	"\tCreateSet\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05queue\x18\x02 \x01(\tR\x05queue\x123\n" +
@@ -641,7 +641,7 @@ const file_fsm_fsmpb_set_proto_rawDesc = "" +
 	"\x02id\x18\x02 \x01(\x04R\x02id\"K\n" +
 	"\aSetList\x12,\n" +
 	"\x04sets\x18\x01 \x03(\v2\x18.fastqueue.fsm.admin.SetR\x04sets\x12\x12\n" +
-	"\x04more\x18\x02 \x01(\bR\x04more\"\xbc\x05\n" +
+	"\x04more\x18\x02 \x01(\bR\x04more\"\xb0\x05\n" +
 	"\x03Set\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
@@ -670,9 +670,9 @@ const file_fsm_fsmpb_set_proto_rawDesc = "" +
 	"\x06due_ms\x18\x12 \x01(\x03R\x05dueMs\x12*\n" +
 	"\x05error\x18\x13 \x01(\v2\x14.fastqueue.fsm.ErrorR\x05error\x12\x18\n" +
 	"\amessage\x18\x14 \x01(\x04R\amessage\x12\x14\n" +
-	"\x05tasks\x18\x15 \x03(\x04R\x05tasks\x12-\n" +
-	"\x0fself_registered\x18\x17 \x01(\bB\x04\x88\xb5\x18\aR\x0eselfRegistered\x12\x1f\n" +
-	"\bquiet_ms\x18\x18 \x01(\x03B\x04\x88\xb5\x18\aR\aquietMs\"9\n" +
+	"\x05tasks\x18\x15 \x03(\x04R\x05tasks\x12'\n" +
+	"\x0fself_registered\x18\x17 \x01(\bR\x0eselfRegistered\x12\x19\n" +
+	"\bquiet_ms\x18\x18 \x01(\x03R\aquietMs\"9\n" +
 	"\vOpenMembers\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\x04R\x05queue\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\x04R\x05countB*Z(github.com/fastqueue/fastqueue/fsm/fsmpbb\x06proto3"
@@ -719,7 +719,6 @@ func file_fsm_fsmpb_set_proto_init() {
 	if File_fsm_fsmpb_set_proto != nil {
 		return
 	}
-	file_fsm_fsmpb_level_proto_init()
 	file_fsm_fsmpb_message_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{

@@ -1192,7 +1192,7 @@ var File_fsm_fsmpb_step_proto protoreflect.FileDescriptor
 
 const file_fsm_fsmpb_step_proto_rawDesc = "" +
 	"\n" +
-	"\x14fsm/fsmpb/step.proto\x12\rfastqueue.fsm\x1a\x15fsm/fsmpb/level.proto\"\xbe\a\n" +
+	"\x14fsm/fsmpb/step.proto\x12\rfastqueue.fsm\"\xa6\a\n" +
 	"\x04Step\x12+\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x17.fastqueue.fsm.StepKindR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
@@ -1226,12 +1226,12 @@ const file_fsm_fsmpb_step_proto_rawDesc = "" +
 	"otherNames\x12\x10\n" +
 	"\x03job\x18\x1c \x01(\fR\x03job\x12\x1b\n" +
 	"\tno_effect\x18\x1d \x01(\bR\bnoEffect\x12\x1c\n" +
-	"\ttechnical\x18\x1e \x01(\bR\ttechnical\x12!\n" +
-	"\treplay_ms\x18\x1f \x01(\rB\x04\x88\xb5\x18\aR\breplayMs\x12 \n" +
-	"\bparallel\x18  \x01(\bB\x04\x88\xb5\x18\aR\bparallel\x12\x18\n" +
-	"\x04meta\x18( \x01(\tB\x04\x88\xb5\x18\aR\x04meta\x12#\n" +
+	"\ttechnical\x18\x1e \x01(\bR\ttechnical\x12\x1b\n" +
+	"\treplay_ms\x18\x1f \x01(\rR\breplayMs\x12\x1a\n" +
+	"\bparallel\x18  \x01(\bR\bparallel\x12\x12\n" +
+	"\x04meta\x18( \x01(\tR\x04meta\x12\x1d\n" +
 	"\n" +
-	"read_after\x18) \x01(\rB\x04\x88\xb5\x18\aR\treadAfterB\r\n" +
+	"read_after\x18) \x01(\rR\treadAfterB\r\n" +
 	"\v_late_valueB\t\n" +
 	"\a_sender\"`\n" +
 	"\x06Parent\x12\x14\n" +
@@ -1259,11 +1259,11 @@ const file_fsm_fsmpb_step_proto_rawDesc = "" +
 	"\bchildren\x18\x03 \x01(\rR\bchildren\x12\x12\n" +
 	"\x04open\x18\x04 \x01(\rR\x04open\x12\x1f\n" +
 	"\vother_names\x18\x05 \x03(\tR\n" +
-	"otherNames\"Y\n" +
+	"otherNames\"S\n" +
 	"\x06Family\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\x04R\x05queue\x12\x12\n" +
-	"\x04next\x18\x02 \x01(\x04R\x04next\x12%\n" +
-	"\vrolled_back\x18\x03 \x01(\bB\x04\x88\xb5\x18\aR\n" +
+	"\x04next\x18\x02 \x01(\x04R\x04next\x12\x1f\n" +
+	"\vrolled_back\x18\x03 \x01(\bR\n" +
 	"rolledBack\"\xa1\x01\n" +
 	"\x04Link\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\x04R\x05queue\x12\x1a\n" +
@@ -1273,15 +1273,15 @@ const file_fsm_fsmpb_step_proto_rawDesc = "" +
 	"deliveries\x18\x04 \x01(\rR\n" +
 	"deliveries\x12\x14\n" +
 	"\x05began\x18\x05 \x01(\bR\x05began\x12\x14\n" +
-	"\x05bound\x18\x06 \x01(\bR\x05bound\"\xcb\x01\n" +
+	"\x05bound\x18\x06 \x01(\bR\x05bound\"\xb9\x01\n" +
 	"\x03Try\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\rR\x05count\x12\x14\n" +
 	"\x05error\x18\x03 \x01(\tR\x05error\x12\x1b\n" +
-	"\traised_in\x18\x04 \x01(\rR\braisedIn\x12!\n" +
-	"\treplay_ms\x18\x05 \x01(\rB\x04\x88\xb5\x18\aR\breplayMs\x12\"\n" +
-	"\tcancelled\x18\x06 \x01(\bB\x04\x88\xb5\x18\aR\tcancelled\x12 \n" +
-	"\battempts\x18\a \x01(\rB\x04\x88\xb5\x18\aR\battempts\"1\n" +
+	"\traised_in\x18\x04 \x01(\rR\braisedIn\x12\x1b\n" +
+	"\treplay_ms\x18\x05 \x01(\rR\breplayMs\x12\x1c\n" +
+	"\tcancelled\x18\x06 \x01(\bR\tcancelled\x12\x1a\n" +
+	"\battempts\x18\a \x01(\rR\battempts\"1\n" +
 	"\x05Tries\x12(\n" +
 	"\x05tries\x18\x01 \x03(\v2\x12.fastqueue.fsm.TryR\x05tries\"I\n" +
 	"\aWarning\x12\x12\n" +
@@ -1364,7 +1364,6 @@ func file_fsm_fsmpb_step_proto_init() {
 	if File_fsm_fsmpb_step_proto != nil {
 		return
 	}
-	file_fsm_fsmpb_level_proto_init()
 	file_fsm_fsmpb_step_proto_msgTypes[0].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
