@@ -93,9 +93,6 @@ func (a *Authenticator) login(ctx context.Context, login *fsmpb.Login, accessLif
 // and people need the console most when there is none.
 func (a *Authenticator) LoginBrowser(ctx context.Context, user *fsmpb.Principal) (string, error) {
 	tokens, err := a.login(ctx, &fsmpb.Login{User: user, Browser: true}, fsm.RefreshTokenLife)
-	if fsm.HasCode(err, fsm.CodeUpgradeUnfinished) {
-		tokens, err = a.login(ctx, &fsmpb.Login{User: user}, fsm.RefreshTokenLife)
-	}
 	return tokens.Access, err
 }
 

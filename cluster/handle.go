@@ -16,7 +16,7 @@ import (
 // Handle responds to a request of another member or of this node itself. Members never forward a
 // request twice: a node that does not lead returns an error. Handle does not block.
 func (n *Node) Handle(ctx context.Context, sender string, req *clusterpb.Request, respond func(*clusterpb.Response)) {
-	if query := req.GetListWorkers(); query != nil { // also while starting, or a member of 0.7 would call this node older
+	if query := req.GetListWorkers(); query != nil { // also while starting, or the list would call this node missing
 		go func() {
 			respond(&clusterpb.Response{Result: &clusterpb.Response_ListWorkers{ListWorkers: n.workers.ownWorkers(query)}})
 		}()

@@ -146,7 +146,7 @@ func TestLongPollTellsTheLevelOfItsDelivery(t *testing.T) {
 				}
 				before := poll()
 				c.send(0, "q", "before")
-				if got := <-before; len(got.GetDeliveries()) != 1 || got.Level != 0 || got.Edition != 1 {
+				if got := <-before; len(got.GetDeliveries()) != 1 || got.Level != fsm.MinLevel {
 					c.t.Errorf("below the level: %v", got)
 				}
 
@@ -154,8 +154,8 @@ func TestLongPollTellsTheLevelOfItsDelivery(t *testing.T) {
 				defer disk.hold()(nil)
 				c.raiseLevelTo(fsm.MaxLevel)
 				c.send(0, "q", "after")
-				if got := <-across; len(got.GetDeliveries()) != 1 || got.Level != fsm.MaxLevel || got.Edition != 2 {
-					c.t.Errorf("want the new level and its rules, got %v", got)
+				if got := <-across; len(got.GetDeliveries()) != 1 || got.Level != fsm.MaxLevel {
+					c.t.Errorf("want the new level, got %v", got)
 				}
 			})
 		})

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/protobuf/encoding/protowire"
+
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
@@ -80,10 +82,11 @@ func TestMergedSendsKeepTheirOrderWhenTheLeaderFails(t *testing.T) {
 }
 
 func TestPartWithANewFieldGetsItsOwnCommand(t *testing.T) {
-	slow := &fsmpb.Operation{Number: 3, Change: &fsmpb.VisibilityChange{Step: &fsmpb.Step{Name: "slow", ReplayMs: 1_000}}}
+	newer := sendOperation(3)
+	newer.ProtoReflect().SetUnknown(protowire.AppendVarint(protowire.AppendTag(nil, 999, protowire.VarintType), 1))
 	for level, want := range map[uint32][]int{fsm.MinLevel: {2, 1, 1}, fsm.MaxLevel: {4}} {
 		m := merger{lanes: map[lane]*laneParts{{}: {}}}
-		for _, o := range []*fsmpb.Operation{sendOperation(1), sendOperation(2), slow, sendOperation(4)} {
+		for _, o := range []*fsmpb.Operation{sendOperation(1), sendOperation(2), newer, sendOperation(4)} {
 			m.lanes[lane{}].waiting = append(m.lanes[lane{}].waiting, part{Part: &fsmpb.Part{Operations: []*fsmpb.Operation{o}}, alone: TooNew(level, o)})
 		}
 		var sizes []int

@@ -99,7 +99,6 @@ func (l *workerLister) ownWorkers(query *clusterpb.ListWorkers) *clusterpb.ListW
 		}
 	}
 	page, name := pageOfWorkers(all, query), l.name()
-	page.AllQueues = query.GetQueue() == ""
 	for _, w := range page.Workers {
 		w.Node = name
 	}

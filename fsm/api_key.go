@@ -103,7 +103,7 @@ func (s *state) applyRecordKeyUse(c *fsmpb.RecordKeyUse) *fsmpb.Result {
 
 func (s *state) applyCreateAPIKey(by *caller, c *fsmpb.CreateAPIKey, owner string) *fsmpb.Result {
 	if c.Name == "" || len(c.Name) > MaxAPIKeyNameBytes || len(c.Hash) != sha256.Size || len(c.Hint) > maxHintBytes ||
-		c.ExpiresInDays > MaxAPIKeyDays || s.apiKeys[string(c.Hash)] != nil || !s.acceptsRights(c.Can, true) {
+		c.ExpiresInDays > MaxAPIKeyDays || s.apiKeys[string(c.Hash)] != nil || !areRights(c.Can, true) {
 		return rejected(CodeInvalid)
 	}
 	if rejection := s.checkKeyLimits(owner); rejection != nil {
@@ -125,7 +125,7 @@ func (s *state) applyUpdateAPIKey(c *fsmpb.UpdateAPIKey) *fsmpb.Result {
 	if k.Owner != "" && len(c.Can) > 0 {
 		return rejected(CodeKeyHasOwner)
 	}
-	if !s.acceptsRights(c.Can, true) || c.GetExpiresInDays() > MaxAPIKeyDays {
+	if !areRights(c.Can, true) || c.GetExpiresInDays() > MaxAPIKeyDays {
 		return rejected(CodeInvalid)
 	}
 	if len(c.Can) > 0 {

@@ -8,7 +8,8 @@ import (
 )
 
 // In release 0.1, each API key belongs to a user. Such keys still work, like those that users who are no admins
-// have created up to 0.7. No request creates another one, but a member of 0.7 can still propose that. An owned key has no rights of its own. It can do what its owner can do now, except what only
+// have created up to 0.7. No request creates another one, but the command remains, because it is valid at level 7.
+// An owned key has no rights of its own. It can do what its owner can do now, except what only
 // admins can. It is deleted with its owner, so a new user with the same name has no keys.
 
 // maxOwnedKeys is the number of keys that one user can own, including expired ones.

@@ -8,16 +8,13 @@ import (
 
 // forgetCounts leaves the state as the restore of a backup without counts of bytes does. That takes one log index.
 func forgetCounts(f *FSM) {
-	s := f.state
-	s.batch = f.store.NewBatch()
-	for _, q := range s.byID {
-		s.addBytes(q, -q.rec.OpenBytes, -q.rec.FinishedBytes)
-	}
-	s.cluster.Level = bytesLevel - 1
-	s.raise(MaxLevel)
-	position := f.store.Position()
-	position.Index++
-	f.commit(position)
+	editState(f, func(s *state) {
+		for _, q := range s.byID {
+			s.addBytes(q, -q.rec.OpenBytes, -q.rec.FinishedBytes)
+		}
+		s.cluster.Level = bytesLevel - 1
+		s.raise(MaxLevel)
+	})
 }
 
 func (s *scenario) forgetCounts() {

@@ -110,11 +110,10 @@
 //     step_redo.go reruns what an operator names, step_try.go counts the tries of a step, and
 //     step_move.go takes records to another queue. source_right.go checks writes to dead letters.
 //     step_stop.go has stops and the timeouts of calls, and step_restart.go begins a job again.
-//     step_signal_shared.go lets a job and its replacement share the signals for their key.
-//   - Level 6: edition.go names the rules that a queue can lack until the level rises.
+//     step_signal_shared.go has the signals whose key names both a job and its replacement.
 //   - Rollbacks: step_saga.go has their states, step_commit.go saves compensations and commits, and
-//     step_rollback.go sends the compensations. step_advice.go warns handlers that clean up themselves.
-//     advice.go has such warnings for keys and sets.
+//     step_rollback.go sends the compensations. step_advice.go has the warnings about stops, and advice.go
+//     the one about the key of a retried job.
 //     if_exists_unread.go counts or passes on the unread sends of a cancelled job.
 //   - Children: step_link.go finds them, step_call_again.go revives them, and step_list.go tells
 //     parents and children of a purge.

@@ -55,14 +55,12 @@ const (
 	CodeDelayTooLong       = "invalid.delay"      // of a message, likewise
 	CodeMessageTooLong     = "message_too_long"   // for the setting max_message_bytes
 	CodeMessageNotFound    = "message_not_found"
-	CodeMayHaveExpired     = "message_not_found.retention" // a step cannot be saved, and the retention deletes leased jobs
 	CodeKeyNotTaken        = "message_not_found.key"
 	CodeKeyTaken           = "key_taken"                 // another message has the deduplication key of a returned one
 	CodeReceiptInvalid     = "message_not_found.receipt" // this cluster did not create the receipt handle
 	CodeReceiptSuperseded  = "receipt_superseded"
 	CodeMessageNotLeased   = "message_not_leased"
 	CodeLeaseExpired       = "message_not_leased.fifo"
-	CodeKeyHasSteps        = "key_taken.steps" // a job with steps is never replaced
 	CodeStepNameTaken      = "invalid_step.name"
 	CodeTooManySteps       = "invalid_step.too_many"
 	CodeStepsTooLarge      = "invalid_step.too_large"
@@ -96,7 +94,6 @@ const (
 	CodeNotStoppable       = "invalid.stoppable" // its receive has not said that the worker knows stops
 	CodeRestartOfLetter    = "invalid_step.restart"
 	CodeSignalsUnreported  = "invalid_step.unread_signals"
-	CodeNeedsWorkflow      = "invalid_step.workflow"
 	CodeAfterCommit        = "invalid_step.after_commit"
 	CodeCommitUnknown      = "invalid_step.commit_unknown" // the failure of a commit cannot be saved
 	CodeRollbackOfLetter   = "invalid_step.rollback_of_letter"

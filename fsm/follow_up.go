@@ -70,7 +70,6 @@ func (s *state) sendChecked(by *caller, room *followUpRoom, jobs []*fsmpb.Queued
 	for _, to := range room.passed {
 		s.awaitRoom(room.from, to)
 	}
-	s.adviseFollowUps(room.sender, jobs, sent)
 	return sent
 }
 
@@ -142,7 +141,7 @@ func (s *state) checkFollowUps(by *caller, m *message, jobs []*fsmpb.QueuedMessa
 		if to == nil {
 			return i, queueNotFound()
 		}
-		s.inheritGroup(room.from, m, to, f.Message)
+		inheritGroup(m, to, f.Message)
 		if err := s.unsendable(to, f.Message); err != nil {
 			return i, err
 		}
@@ -235,7 +234,7 @@ func (s *state) addFollowUp(r *followUpRoom, to *queue, n *fsmpb.NewMessage) *fs
 	if r.overflow && r.added[to] > to.capacity(factor) {
 		return to.noRoom(CodeNeverFits, r.added[to], factor)
 	}
-	takesPlaceOfSender := growth == 0 && s.hasLevel(LossLevel) // or an overfull listener could never drain
+	takesPlaceOfSender := growth == 0 // or an overfull listener could never drain
 	if !takesPlaceOfSender && !to.takes(growth, factor) && !r.pass(to) {
 		return &fsmpb.Error{Code: CodeQueueFull, Count: to.length() + growth - 1, Limit: to.capacity(factor)}
 	}
@@ -300,8 +299,6 @@ func (s *state) followUpExists(by *caller, q *queue, n *fsmpb.NewMessage, parent
 			}
 			return true, s.noRoomForSends(receiver, room.signals[one]...)
 		}
-	case replaces(n) && room.signals[one] != nil && !q.isWorkflow(): // that job has a signal by then
-		return true, reject(CodeKeyHasSteps)
 	case room.keys[one]:
 		return true, nil
 	case n.IfExists == fsmpb.IfExists_ONCE:
@@ -310,14 +307,10 @@ func (s *state) followUpExists(by *caller, q *queue, n *fsmpb.NewMessage, parent
 		k := s.takenKey(q, one.text)
 		exists = k.number != 0 && one != room.freedKey && (k.number != room.ending || k.until != 0 && !parent.hasSteps())
 	default:
-		older := s.olderJob(q, n, one.text, room.ending)
-		exists, err = older != nil, irreplaceable(q, older, n)
-		if exists && replaces(n) && !q.isWorkflow() && room.ending != 0 && parent.sharesWith(older) {
-			err = &fsmpb.Error{Code: CodeKeyHasSteps, Holder: older.number} // it has those signals by then
-		}
+		exists = s.olderJob(q, n, one.text, room.ending) != nil
 	}
 	room.keys[one] = !exists || replaces(n)
-	return exists, err
+	return exists, nil
 }
 
 // followUpRejected rejects a command because of one of its follow-up jobs.

@@ -136,7 +136,7 @@ func (s *state) blocksHolder(q *queue, m *message, known map[uint64]bool) bool {
 // to wait in another held group, because the two groups could then wait for each other.
 func (s *state) groupToHold(q *queue, m *message, c heldJob) *fsmpb.QueueGroup {
 	switch {
-	case !q.isFIFO() || !s.hasLevel(keysLevel):
+	case !q.isFIFO():
 		return nil
 	case c.to == q && c.job.Group == m.group:
 		c.job.Priority = undoPriority

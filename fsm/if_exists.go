@@ -14,8 +14,8 @@ import (
 //     the older job, the new one waits at most for its own delay.
 //   - An older job that is leased goes on. The new job is delayed until that lease ends. Unless it ends with a delete, the older
 //     job is cancelled (see stateAfter). Its follow-up jobs cannot replace the new job.
-//   - A job with steps is never replaced, because nobody would undo them. If it gets its first entry after the send, it goes on, and
-//     the new job waits until it ends, dies or moves. With the setting workflow, it does so whenever the older job has steps.
+//   - A job with steps is never replaced, because nobody would undo them. It goes on, and the new job waits until it ends,
+//     dies or moves.
 //   - In an interruptible queue, the older job is also stopped (interruption.go).
 //
 // A send replaces only the one job that its key names. Sends without IfExists, moves and operators can leave other open jobs with
@@ -36,14 +36,6 @@ var untilLeaseEnds = 2 * MaxDelay.Milliseconds()
 
 // isReplaced reports whether a job is cancelled when its lease ends.
 func (m *message) isReplaced() bool { return m.replacedBy != 0 && !m.hasSteps() }
-
-// irreplaceable returns an error if a new message must not replace an older one, which can be nil.
-func irreplaceable(q *queue, older *message, n *fsmpb.NewMessage) *fsmpb.Error {
-	if older == nil || !replaces(n) || !older.hasSteps() || older.hasOnlySharedSignals() || q.isWorkflow() {
-		return nil
-	}
-	return &fsmpb.Error{Code: CodeKeyHasSteps, Holder: older.number}
-}
 
 func replaces(n *fsmpb.NewMessage) bool {
 	return n.GetIfExists() == fsmpb.IfExists_REPLACE || n.GetIfExists() == fsmpb.IfExists_UPDATE
@@ -67,7 +59,6 @@ func (s *state) yieldToNewer(q *queue, n *fsmpb.NewMessage, parent *message) {
 // takeOver gives a new job its key, and lets it replace the older job if there is one. It returns the time for message.at, which is
 // readyAt unless the older job changes it.
 func (s *state) takeOver(q *queue, m *message, how fsmpb.IfExists, a admission, readyAt int64) int64 {
-	mayAwaitKey := q.reservesKeys() || a.older != nil && (a.older.state == dead || a.older.awaitsKey())
 	switch older := a.older; {
 	case older == nil || older.state == dead:
 	case older.outlastsReplacement() && !older.endsAtOnce(q):
@@ -94,7 +85,7 @@ func (s *state) takeOver(q *queue, m *message, how fsmpb.IfExists, a admission, 
 		s.takeKey(q, m, a.key, 0)
 	}
 	if m.waitsFor == 0 {
-		if mayAwaitKey && how <= fsmpb.IfExists_UPDATE && s.mustAwaitKey(q, m) {
+		if how <= fsmpb.IfExists_UPDATE && s.mustAwaitKey(q, m) {
 			return s.awaitKey(q, m, readyAt)
 		}
 		return readyAt
@@ -137,12 +128,8 @@ func (s *state) endWait(q *queue, older *message, outcome fsmpb.MessageState) {
 	if outcome == cancelled {
 		m.guestOf = s.joinAsGuest(q, &m, s.setsOf(older))
 	}
-	if q.reservesKeys() { // a dead job or a compensation can still be in its way
-		m.waitsFor = 0
-		s.enter(q, &m, delayed, s.now)
-		return
-	}
-	s.enterWhenDue(q, &m)
+	m.waitsFor = 0
+	s.enter(q, &m, delayed, s.now) // a dead job or a compensation can still be in its way
 }
 
 // enterWhenDue ends the wait of a replacement that has left its state. Its own delay still applies.

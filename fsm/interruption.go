@@ -24,7 +24,7 @@ func (m *message) isInterruptible(q *queue) bool {
 
 // shieldsChildren reports whether a call works for a saga. Its own options make its job one only after the call.
 func (s *state) shieldsChildren(c *call) bool {
-	return s.hasLevel(cleanUpLevel) && (c.Rollback != nil || c.parent.isSaga() || c.parent.shielded)
+	return c.Rollback != nil || c.parent.isSaga() || c.parent.shielded
 }
 
 // isInterrupted reports whether a job should end its run, and must not begin another one.

@@ -22,7 +22,7 @@ const (
 // attempt before this one has ended with an expired lease. Either the one before that has, too, or
 // another crash would use the last try of a step.
 func (s *state) isolatedUntil(q *queue, m *message) int64 {
-	if m.attempts <= 1 || !s.isolatesEarly(q, m) {
+	if m.attempts <= 1 || !m.counted {
 		return 0
 	}
 	return m.endOfIsolation(s.earlierFailures(q, m), func() []*fsmpb.Try { return s.tries(q, m) })

@@ -63,7 +63,7 @@ func (s *state) issuerNamed(name string) (int, bool) {
 }
 
 func (s *state) applyPutIssuer(c *fsmpb.Issuer) *fsmpb.Result {
-	isWrong := func(r *fsmpb.IssuerRule) bool { return len(r.Claims) == 0 || !s.acceptsRights(r.Can, false) }
+	isWrong := func(r *fsmpb.IssuerRule) bool { return len(r.Claims) == 0 || !areRights(r.Can, false) }
 	if c.Name == "" || c.Url == "" || c.Audience == "" || len(c.Rules) > MaxIssuerRules || slices.ContainsFunc(c.Rules, isWrong) {
 		return rejected(CodeInvalid)
 	}

@@ -55,7 +55,7 @@ func (s *state) endWindowOf(key keyInQueue) {
 // freedWithFollowUps is freedByCancel for a delete with follow-up jobs. Those belong to one job, so
 // a key must not name another open one.
 func (s *state) freedWithFollowUps(q *queue, m *message, given *fsmpb.Receipt) (keyInQueue, *fsmpb.Error) {
-	if !isKey(given) || !s.hasLevel(keysLevel) {
+	if !isKey(given) {
 		return keyInQueue{}, nil
 	}
 	text := keyText(q.rec.Settings, given.Group, given.Key)
@@ -73,7 +73,7 @@ func (s *state) freedWithFollowUps(q *queue, m *message, given *fsmpb.Receipt) (
 func (s *state) continueSender(q *queue, m *message, jobs []*fsmpb.QueuedMessage, ends bool) {
 	isOwn := func(f *fsmpb.QueuedMessage) bool { return f.Queue == q.rec.Name }
 	i := slices.IndexFunc(jobs, isOwn)
-	if i < 0 || slices.ContainsFunc(jobs[i+1:], isOwn) || !s.hasLevel(keysLevel) {
+	if i < 0 || slices.ContainsFunc(jobs[i+1:], isOwn) {
 		return
 	}
 	n := jobs[i].Message

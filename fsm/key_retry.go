@@ -15,7 +15,7 @@ import (
 
 // rivalry returns the value for Message.if_exists. The runs of a schedule share a key, but not their work.
 func (s *state) rivalry(sender uint64, n *fsmpb.NewMessage) fsmpb.IfExists {
-	if s.hasLevel(keysLevel) && sender != 0 && n.IfExists <= fsmpb.IfExists_UPDATE {
+	if sender != 0 && n.IfExists <= fsmpb.IfExists_UPDATE {
 		return n.IfExists
 	}
 	return byWindow
@@ -35,7 +35,7 @@ func (m *message) diedIn(home, in *queue) bool {
 // supersede runs when a job is done, before its key is freed. Its search stops at a job that is done
 // or superseded, because the older ones were handled then.
 func (s *state) supersede(q *queue, m *message) {
-	if q.rec.Dead == 0 && q.rec.Settings.GetDeadLetterQueue() == "" || !s.hasLevel(keysLevel) || s.awaitedKey(q, m) == "" {
+	if q.rec.Dead == 0 && q.rec.Settings.GetDeadLetterQueue() == "" || s.awaitedKey(q, m) == "" {
 		return
 	}
 	job := s.content(q, m.number)
@@ -62,7 +62,7 @@ func (s *state) supersede(q *queue, m *message) {
 // rejectsRetry returns an error if a return would revive a job beside its rival in the queue to.
 func (s *state) rejectsRetry(q, to *queue, m *message, r *fsmpb.MessageReturn) *fsmpb.Error {
 	revives := m.hasDied() && m.waitsOn == noWait && !dies(q, m, r) && to.rec.Name == cmp.Or(m.source, q.rec.Name)
-	if !revives || r.Force || !s.hasLevel(keysLevel) {
+	if !revives || r.Force {
 		return nil
 	}
 	if m.rerunAs != 0 {

@@ -48,7 +48,7 @@ func (s *state) jobChanges(m *message, c *change) {
 	if m.once && m.freesOnceKey(c.outcome) {
 		s.forgetOnce(c.from, m)
 	}
-	if (m.kept || m.isSaga()) && s.hasLevel(keysLevel) {
+	if m.kept || m.isSaga() {
 		s.holderChanges(m, c)
 	}
 	if c.outcome == done {
@@ -70,10 +70,7 @@ func (s *state) stopsRunningIn(q *queue, m *message, outcome fsmpb.MessageState)
 	if m.triesBytes > 0 {
 		s.storeTries(q, m, nil)
 	}
-	if m.waitsOn == onChildren && !m.binds {
-		s.warn(WarnChildrenContinue, m.waitName)
-	}
-	s.adviseAbandoned(m)
+	m.abandonedIn = ""
 	q.noteUnblocked(m.number)
 	m.resumes, m.overdue, m.postponed = false, false, 0
 	m.allowRetry()

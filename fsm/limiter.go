@@ -128,7 +128,9 @@ func (l *limiter) deliverable(q *queue, own int64) int64 {
 // countDelivery counts every run of a job, also one after a wait, because each can call the API.
 func (l *limiter) countDelivery(q *queue, g *group) {
 	l.s.touch(l.q)
-	q.rec.ServedMs = l.s.now
+	if !l.s.hasLevel(unreadFieldsLevel) {
+		q.rec.ServedMs = l.s.now
+	}
 	l.q.rec.Limiter.Line = l.line().without(q.rec.Id)
 	l.s.countRate(l.q)
 	l.s.countGroupRate(l.q, g)

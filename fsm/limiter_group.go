@@ -144,7 +144,7 @@ func (l *limiter) askForGroup(q *queue, g *group) uint64 {
 		r = cmp.Or(r, &fsmpb.GroupRate{})
 		l.storeLine(g.hash, r, line(r.Line).withRefused(q.rec.Id))
 		q.setWaits(g, true)
-		if q.rec.ClaimedGroup == 0 && l.s.hasLevel(reserveLevel) {
+		if q.rec.ClaimedGroup == 0 {
 			q.rec.ClaimedGroup = g.hash
 		}
 	} else {
@@ -225,9 +225,7 @@ func (l *limiter) awaitsRecheck(hash uint64) bool {
 func (l *limiter) reviewGroupLine(hash uint64, r *fsmpb.GroupRate) {
 	s, tickets, free := l.s, line(r.Line), l.freeInGroup(hash, r)
 	changed := tickets.lapse(s.now, func(t *fsmpb.Ticket) int64 { return l.extraTurnMS(t, hash) })
-	if s.hasLevel(reserveLevel) {
-		tickets = l.usableTickets(hash, tickets, free)
-	}
+	tickets = l.usableTickets(hash, tickets, free)
 	tickets.giveTurns(s.now, free, func(t *fsmpb.Ticket) {
 		changed = true
 		l.setWaits(t, hash, waitsForTurn(t))
@@ -245,10 +243,7 @@ func (l *limiter) extraTurnMS(t *fsmpb.Ticket, hash uint64) int64 {
 		return 0
 	}
 	member, isPaused := l.s.byID[t.Member].rec, l.q.rec.Settings.GetPaused() != 0 || l.q.rec.Pause != nil
-	switch {
-	case !l.s.hasLevel(reserveLevel) && member.ServedMs <= t.UntilMs-turnMS(t):
-		return turnMS(t) // Level 6 has no claims, and extends every turn during which the member got no job.
-	case member.ClaimedGroup == hash && !isPaused:
+	if member.ClaimedGroup == hash && !isPaused {
 		return laterTurnMS
 	}
 	return 0

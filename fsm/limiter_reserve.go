@@ -14,9 +14,6 @@ import (
 // member also claims the first group that refuses a receive, which is the one it has served least
 // recently. Only this group gets a turn while the worker is busy, and only this turn can be long.
 
-// reserveLevel is the first level with these rules, and with FullTargetWatch.
-const reserveLevel = 7
-
 // isStopped reports whether a member can use no turn, even if it has a free worker.
 func (q *queue) isStopped() bool {
 	return q.rec.Settings.GetPaused() != 0 || roomBesideTargets(q.rec) == 0
@@ -41,7 +38,7 @@ func (l *limiter) releaseClaim(q *queue) {
 
 // allowTurns runs after a receive that could have delivered this many more jobs.
 func (l *limiter) allowTurns(q *queue, jobs uint64) {
-	if turns := min(jobs, q.rec.WaitingGroups); turns != q.rec.TurnsLeft && l.s.hasLevel(reserveLevel) {
+	if turns := min(jobs, q.rec.WaitingGroups); turns != q.rec.TurnsLeft {
 		l.s.touch(q)
 		q.rec.TurnsLeft = turns
 	}

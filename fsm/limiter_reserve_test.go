@@ -16,8 +16,8 @@ func customers(n int) (groups []string) {
 }
 
 // floodBesideSlowMember starts a fast member with a slot for each customer, and a slow one with the same customers.
-func floodBesideSlowMember(t *testing.T, level uint32, r *rand.Rand) (f *flood, slow *floodMember) {
-	f = openFloodAt(t, level, &fsmpb.QueueSettings{MaxLeasedPerGroup: 1})
+func floodBesideSlowMember(t *testing.T, r *rand.Rand) (f *flood, slow *floodMember) {
+	f = openFlood(t, &fsmpb.QueueSettings{MaxLeasedPerGroup: 1})
 	f.stepMS = 100
 	groups := customers(anyOf(r, 8, 20))
 	f.join(&floodMember{name: "fast", groups: groups, slots: 25, runMS: anyOf[int64](r, 200, 500), combines: r.IntN(2) == 0}, 2)
@@ -77,7 +77,7 @@ func (f *flood) wantFairShares(slow *floodMember) {
 
 func TestSlowMemberIdlesAtMostOneGroup(t *testing.T) {
 	eachFlood(t, func(t *testing.T, r *rand.Rand) {
-		f, slow := floodBesideSlowMember(t, MaxLevel, r)
+		f, slow := floodBesideSlowMember(t, r)
 		f.wantFairShares(slow)
 	})
 }
@@ -89,7 +89,7 @@ func TestSlowMemberAtItsOwnLimitIdlesAtMostOneGroup(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			eachFlood(t, func(t *testing.T, r *rand.Rand) {
-				f, slow := floodBesideSlowMember(t, MaxLevel, r)
+				f, slow := floodBesideSlowMember(t, r)
 				slow.slots = 25
 				f.must(updateQueue(limit))
 				if idle := f.idleGroups(60_000); idle > 1 || len(slow.served) < 5 {
@@ -102,7 +102,7 @@ func TestSlowMemberAtItsOwnLimitIdlesAtMostOneGroup(t *testing.T) {
 
 func TestPausedMemberIdlesNoGroup(t *testing.T) {
 	eachFlood(t, func(t *testing.T, r *rand.Rand) {
-		f, _ := floodBesideSlowMember(t, MaxLevel, r)
+		f, _ := floodBesideSlowMember(t, r)
 		for range 8 {
 			f.must(updateQueue(&fsmpb.UpdateQueue{Name: "slow", Paused: new(uint32(0))}))
 			f.idleGroups(3_000 + r.Int64N(5_000))
@@ -115,22 +115,10 @@ func TestPausedMemberIdlesNoGroup(t *testing.T) {
 	})
 }
 
-func TestTurnsOfLevel6WorkAfterTheLevelRises(t *testing.T) {
-	eachFlood(t, func(t *testing.T, r *rand.Rand) {
-		f, slow := floodBesideSlowMember(t, MinLevel, r)
-		if idle := f.idleGroups(10_000 + r.Int64N(10_000)); idle == 0 {
-			t.Fatal("level 6 has reserved no group")
-		}
-		f.must(raiseLevel(MaxLevel))
-		f.idleGroups(laterTurnMS)
-		f.wantFairShares(slow)
-	})
-}
-
 // blockedLimiter returns a limiter that allows no job for hours, although the groups of a member have just become free.
-func blockedLimiter(t *testing.T, level uint32, block *fsmpb.UpdateQueue) (*flood, *floodMember) {
+func blockedLimiter(t *testing.T, block *fsmpb.UpdateQueue) (*flood, *floodMember) {
 	const groups = 300
-	f := openFloodAt(t, level, &fsmpb.QueueSettings{MaxLeasedPerGroup: 1, MaxPerPeriod: 1_000, RatePeriodS: 86_400})
+	f := openFlood(t, &fsmpb.QueueSettings{MaxLeasedPerGroup: 1, MaxPerPeriod: 1_000, RatePeriodS: 86_400})
 	m := &floodMember{name: "a", groups: customers(groups), slots: 2 * groups, runMS: 1_000}
 	f.join(m, 2)
 	f.step()
@@ -155,26 +143,18 @@ func (f *flood) entriesIn(ms int64) uint64 {
 }
 
 func TestPausedLimiterWritesNothing(t *testing.T) {
-	for _, level := range []uint32{MinLevel, MaxLevel} {
-		t.Run(fmt.Sprint("paused at level ", level), func(t *testing.T) {
-			f, m := blockedLimiter(t, level, &fsmpb.UpdateQueue{Name: "api", Paused: new(uint32(1))})
-			if level < MaxLevel {
-				f.must(raiseLevel(MaxLevel))
-				f.entriesIn(2 * firstTurnMS)
-			}
-			if n := f.entriesIn(600_000); n > 0 {
-				t.Errorf("a paused limiter has caused %d log entries in ten minutes", n)
-			}
-			f.must(updateQueue(&fsmpb.UpdateQueue{Name: "api", Paused: new(uint32(0))}))
-			if f.step(); len(m.running) != len(m.groups) {
-				t.Errorf("after the pause, %d of %d groups run", len(m.running), len(m.groups))
-			}
-		})
+	f, m := blockedLimiter(t, &fsmpb.UpdateQueue{Name: "api", Paused: new(uint32(1))})
+	if n := f.entriesIn(600_000); n > 0 {
+		t.Errorf("a paused limiter has caused %d log entries in ten minutes", n)
+	}
+	f.must(updateQueue(&fsmpb.UpdateQueue{Name: "api", Paused: new(uint32(0))}))
+	if f.step(); len(m.running) != len(m.groups) {
+		t.Errorf("after the pause, %d of %d groups run", len(m.running), len(m.groups))
 	}
 }
 
 func TestLimiterAtItsRateWritesOnceAMinute(t *testing.T) {
-	f, _ := blockedLimiter(t, MaxLevel, &fsmpb.UpdateQueue{Name: "api", MaxPerPeriod: new(uint32(1))})
+	f, _ := blockedLimiter(t, &fsmpb.UpdateQueue{Name: "api", MaxPerPeriod: new(uint32(1))})
 	if n := f.entriesIn(600_000); n > 10 {
 		t.Errorf("a limiter at its daily rate has caused %d log entries in ten minutes", n)
 	}

@@ -111,7 +111,7 @@ func (s *state) reviewFullTargets(q *queue) {
 			s.awaitRoom(q, to)
 		}
 	}
-	if len(q.rec.FullTargets) == 0 || !s.hasLevel(reserveLevel) {
+	if len(q.rec.FullTargets) == 0 {
 		return
 	}
 	jobs, mayRun := uint64(0), before != nil

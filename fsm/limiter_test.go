@@ -42,10 +42,6 @@ type floodJob struct {
 }
 
 func openFlood(tb testing.TB, limits *fsmpb.QueueSettings) *flood {
-	return openFloodAt(tb, MaxLevel, limits)
-}
-
-func openFloodAt(tb testing.TB, level uint32, limits *fsmpb.QueueSettings) *flood {
 	machine, err := Open("state", Options{FS: vfs.NewMem(), Fatal: func(err error) { tb.Fatal(err) }})
 	if err != nil {
 		tb.Fatal(err)
@@ -53,7 +49,7 @@ func openFloodAt(tb testing.TB, level uint32, limits *fsmpb.QueueSettings) *floo
 	f := &flood{driver: &driver{tb: tb, fsm: machine, now: 3_600_000}, stepMS: 20}
 	tb.Cleanup(f.close)
 	f.apply(&fsmpb.Command{Op: &fsmpb.Command_InitCluster{InitCluster: &fsmpb.InitCluster{
-		Cluster: &fsmpb.Cluster{Level: level}, Keys: &fsmpb.Keys{SigningKeys: []*fsmpb.SigningKey{{}}},
+		Cluster: &fsmpb.Cluster{Level: MaxLevel}, Keys: &fsmpb.Keys{SigningKeys: []*fsmpb.SigningKey{{}}},
 		AdminName: "admin", Member: modelMember("n"),
 	}}})
 	create := createQueue("api")

@@ -18,10 +18,8 @@ const maxLossWork = 2_000_000
 
 // protect notes that a queue gets a compensation or a once key. untilMS can be 0.
 func (s *state) protect(q *queue, untilMS int64) {
-	if s.hasLevel(LossLevel) {
-		s.touch(q)
-		q.rec.ProtectedMs = max(q.rec.ProtectedMs, s.now, untilMS)
-	}
+	s.touch(q)
+	q.rec.ProtectedMs = max(q.rec.ProtectedMs, s.now, untilMS)
 }
 
 func (q *queue) isProtectedAfter(checkedMS int64) bool {

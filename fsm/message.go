@@ -80,10 +80,8 @@ func (s *state) deleteMessage(q *queue, r *fsmpb.Receipt, result string, c *fsmp
 	if names := s.unreadNames(q, &m, r, c.GetUnreadSignals()); names != nil {
 		s.warn(WarnUnreadSignals, names...)
 	}
-	if isKey(given) && s.hasLevel(keysLevel) {
+	if isKey(given) {
 		return s.cancelByKey(q, &m, keyText(q.rec.Settings, given.Group, given.Key), result, c.GetCancel())
-	} else if isKey(given) {
-		s.adviseOtherJob(q, &m, given)
 	}
 	if isID(r) {
 		s.cancel(q, &m, c.GetCancel(), result)
@@ -197,7 +195,7 @@ func (s *state) changeVisibility(by *caller, q *queue, c *fsmpb.VisibilityChange
 	m, err := s.received(q, c.Receipt)
 	switch {
 	case err != nil && (c.Step != nil || c.Try != nil): // a step that was not stored must not count as saved
-		return s.explainLostStep(q, err)
+		return err
 	case err != nil:
 		return s.unlessEarlier(q, c.Receipt, err)
 	case m.received == 0:

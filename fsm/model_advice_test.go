@@ -11,31 +11,6 @@ import (
 
 // These rules report what keys, sets and stops would lose silently.
 
-func (m *model) adviseFollowUps(x *modelMessage, jobs []*fsmpb.QueuedMessage, sent []*fsmpb.SendResult) {
-	if m.level >= keysLevel {
-		return
-	}
-	perQueue := map[string]int{}
-	for _, f := range jobs {
-		perQueue[f.Queue]++
-	}
-	for i, f := range jobs {
-		m.adviseMissingSet(x, f.Message.Set)
-		first := only(sent[i].GetExceptions()).GetDuplicate()
-		if f.Message.IfExists == sendAsSignal {
-			continue
-		}
-		m.advise(first == x.number && perQueue[f.Queue] == 1, WarnOwnKeyDropped, f.Queue)
-		if other, set := m.queues[f.Queue].find(first), m.sets[f.Message.Set]; other != nil && set != nil {
-			m.advise(other != x && other.isOpen() && other.member != set, WarnDuplicateOutsideSet, set.Name)
-		}
-	}
-}
-
-func (m *model) adviseMissingSet(x *modelMessage, name string) {
-	m.advise(name != "" && m.sets[name] == nil && !m.hasLostSet(x), WarnSetMissing, name)
-}
-
 func (m *model) adviseNewerJob(q, to *modelQueue, x *modelMessage) {
 	newest := x.number
 	for _, other := range slices.Concat(to.messages, to.finished) {
@@ -50,11 +25,6 @@ func (m *model) adviseNewerJob(q, to *modelQueue, x *modelMessage) {
 	}
 	isHome := m.nameOf(to) == cmp.Or(x.source, m.nameOf(q))
 	m.advise(x.name != "" && isHome && newest != x.number && q.successorOf(x) == nil, WarnNewerJobHasKey, MessageID(newest))
-}
-
-func (m *model) adviseOtherJob(q *modelQueue, x *modelMessage, r *fsmpb.Receipt) {
-	other := q.newest(false, func(o *modelMessage) bool { return o != x && o.name == q.inGroup(r.Group, r.Key) })
-	m.advise(r.Key != "" && other != 0 && other != x.waitsFor, WarnKeyHasMoreJobs, MessageID(other))
 }
 
 func (x *modelMessage) swallowsStop(w *fsmpb.Wait) bool {

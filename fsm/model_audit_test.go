@@ -30,7 +30,7 @@ func (m *model) command(c *fsmpb.Command) *fsmpb.Result {
 	}
 	if r.Error = result.Error.GetCode(); r.Error != "" {
 		r.Messages, r.Changes = 0, nil
-	} else if m.level >= 7 {
+	} else {
 		r.Jobs = m.namedAndChanged(c, result)
 	}
 	for _, e := range append(result.GetDelete().GetErrors(), result.GetReceive().GetDeleteErrors()...) {
@@ -96,9 +96,7 @@ func (m *model) auditRecord(c *fsmpb.Command) *fsmpb.AuditRecord {
 		return nil
 	}
 	r.Target, r.OfQueue = strings.CutPrefix(r.Target, "queue ")
-	if m.level >= 7 {
-		m.addChanges(r, c)
-	}
+	m.addChanges(r, c)
 	if q := m.queues[r.Target]; q != nil && (r.Action == "purge" || r.Action == "delete_queue") {
 		r.Messages = uint64(len(q.messages))
 	}

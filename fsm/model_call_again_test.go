@@ -69,7 +69,7 @@ func (m *model) planRetry(x *modelMessage, void, record *fsmpb.Step, target stri
 	rests := child != nil && child.source == home && !child.cleanedUp && in.canPassTo(r.home)
 	switch {
 	case target != void.Queue:
-		if isHome && child.place == "dead" && tie.bound {
+		if isHome && child.place == "dead" {
 			r.action = "cancel"
 		}
 	case (isHome || rests) && child.hasDied() && len(child.entries) == 0:
@@ -92,10 +92,7 @@ func (m *model) planRetries(c modelCall, void *fsmpb.Step) (all []modelRetry, er
 		r := m.planRetry(c.parent, void, record, c.Queue)
 		m.note("a repeated call has lost the steps of a child", r.action == "lose")
 		if r.action == "lose" && !void.Redo {
-			if c.from.isWorkflow() {
-				return nil, &fsmpb.Error{Code: invalidStep}
-			}
-			m.warn(WarnChildBeginsAgain, c.Name)
+			return nil, &fsmpb.Error{Code: invalidStep}
 		}
 		if takesItsPlace := r.action == "cancel" && r.in == c.to; !takesItsPlace && r.action != "revive" {
 			growth++
@@ -123,7 +120,7 @@ func (m *model) callAgain(c modelCall, void *fsmpb.Step) *fsmpb.Error {
 		case r.action != "revive":
 			child = m.sendChild(c, i, items[i])
 			freesKey := r.action == "cancel" && r.child.once && r.child.stop == nil
-			child.claimed = m.level >= claimsLevel && !freesKey && !strings.HasPrefix(r.record.Error, "dead: key_taken:")
+			child.claimed = !freesKey && !strings.HasPrefix(r.record.Error, "dead: key_taken:")
 			if r.action == "cancel" {
 				m.dropChild(r.in, r.child)
 			}
@@ -148,7 +145,7 @@ func (m *model) callAgain(c modelCall, void *fsmpb.Step) *fsmpb.Error {
 		}
 		delete(x.ties, e.Children[i])
 		e.Children[i] = child.number
-		m.tie(c.from, x, child, &modelTie{record: r.record, bound: c.from.isWorkflow(), began: child.began})
+		m.tie(c.from, x, child, &modelTie{record: r.record, began: child.began})
 	}
 	m.moved += revived
 	x.entries[slices.Index(x.entries, void)], x.cause = m.stamped(x, e), nil

@@ -12,9 +12,6 @@ func (c *comparison) retryCalls(t *rapid.T) {
 	s := c.speaker
 	c.prepareQueues(t)
 	parent, call := c.jobToFollow(t), s.call(t, "all", s.queue(t), draw(t, "children", 2, 4))
-	if q, _ := c.model.locate(parent); q != nil && c.model.level < 7 && rarely(t, "edition 1", 2) {
-		c.say(t, updateQueue(&fsmpb.UpdateQueue{Name: c.model.nameOf(q), Edition: new(uint32), Workflow: new(uint32)}))
-	}
 	for range 4 {
 		c.work(t, parent, &fsmpb.MessageReturn{Wait: call})
 		_, x := c.model.locate(parent)

@@ -68,9 +68,7 @@ func (m *model) appendCall(c modelCall) *fsmpb.Error {
 	}
 	for i, item := range c.Children {
 		child := m.sendChild(c, uint32(i), item)
-		if c.from.isWorkflow() || c.Stoppable || c.HasTimeout {
-			m.tie(c.from, x, child, &modelTie{bound: c.from.isWorkflow()})
-		}
+		m.tie(c.from, x, child, &modelTie{})
 		e.Hashes = append(e.Hashes, itemHash(item)...)
 		e.Children = append(e.Children, child.number)
 	}
@@ -93,10 +91,8 @@ func (m *model) sendChild(c modelCall, index uint32, item *fsmpb.NewMessage) *mo
 // await makes a job in q the child for an item.
 func (m *model) await(c modelCall, index uint32, q *modelQueue, child *modelMessage) {
 	child.parent = &modelParent{queue: m.nameOf(c.from), number: c.parent.number, index: index}
-	if c.from.isWorkflow() {
-		child.parent.call = c.Name
-	}
-	child.shielded = m.level >= 7 && (c.Rollback != nil || c.parent.isSaga() || c.parent.shielded)
+	child.parent.call = c.Name
+	child.shielded = c.Rollback != nil || c.parent.isSaga() || c.parent.shielded
 	c.parent.open++
 	m.relativeArrives(q, child)
 }
@@ -119,7 +115,6 @@ func (m *model) cannotCall(c modelCall, n int) *fsmpb.Error {
 	}
 	for i, item := range items {
 		_, err := m.setToJoin(by, item.Set, x)
-		m.adviseMissingSet(x, item.Set)
 		switch code := m.unsendable(to, item); {
 		case code != "":
 			err = &fsmpb.Error{Code: code}

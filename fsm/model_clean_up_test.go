@@ -22,11 +22,6 @@ func (m *model) adviseKey(q *modelQueue, x *modelMessage, named *fsmpb.Receipt) 
 	m.advise(hasTwo, WarnKeyHasTwoJobs, MessageID(x.replacedBy))
 }
 
-func (m *model) adviseAbandoned(x *modelMessage) {
-	m.advise(x.abandonedIn != "", WarnChildNotCleanedUp, x.abandonedIn)
-	x.abandonedIn = ""
-}
-
 // adviseIgnoredStop runs for a job that is done. A saga needs no clean-up from its children.
 func (m *model) adviseIgnoredStop(q *modelQueue, x *modelMessage) {
 	if !x.mustStop() || x.isSaga() || q.interrupts(x) {
@@ -35,17 +30,6 @@ func (m *model) adviseIgnoredStop(q *modelQueue, x *modelMessage) {
 	parent, _ := m.tieOf(x)
 	isFound := parent != nil && (len(parent.ties) > 0 || m.isInOrDiedIn(x.parent.queue, parent.number))
 	m.advise(!isFound || !parent.isSaga(), WarnStopIgnored)
-}
-
-// adviseDeadChildren looks at the first children of a job that ends or restarts.
-func (m *model) adviseDeadChildren(x *modelMessage) {
-	for _, number := range sortedKeys(x.ties)[:min(len(x.ties), 10)] {
-		_, child := m.locate(number)
-		ends := child != nil && child.place == "dead" && child.source == "" && !child.isSaga() && !m.hasFailedCleanUp(child)
-		tie := x.ties[number]
-		isLost := ends && (!x.rolledBack || child.stop != nil)
-		m.advise(isLost && tie.bound && tie.began, WarnDeadChildrenEnd, MessageID(number))
-	}
 }
 
 // discard ends a child that its parent no longer needs.

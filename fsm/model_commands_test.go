@@ -82,7 +82,7 @@ func (s *speaker) command(t *rapid.T) *fsmpb.Command {
 		c = s.setCommand(t, s.queue(t))
 	case 20, 21:
 		c = s.scheduleCommand(t, s.queue(t))
-		if s.model.level >= PlannedLevel && rarely(t, "of a customer", 3) {
+		if rarely(t, "of a customer", 3) {
 			c = s.customerCommand(t, s.queue(t))
 		}
 	case 0, 1, 2, 3:

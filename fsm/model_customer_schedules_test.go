@@ -207,10 +207,7 @@ func (s *speaker) customerCommand(t *rapid.T, queue string) (c *fsmpb.Command) {
 
 // scheduleCustomers runs the schedules of a queue that has little room.
 func (c *comparison) scheduleCustomers(t *rapid.T) {
-	if c.model.level < PlannedLevel {
-		return
-	}
-	s, queue := c.speaker, c.editionQueue(t)
+	s, queue := c.speaker, c.emptyQueue(t)
 	c.say(t, updateQueue(&fsmpb.UpdateQueue{Name: queue, MaxSchedules: new(uint32(3)), MaxLength: new(one(t, "max_length", []uint64{2, 20}))}))
 	if rarely(t, "quota", 3) {
 		c.say(t, limitBytes(queue, one(t, "max_bytes", []int64{500, 900})))

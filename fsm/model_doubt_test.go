@@ -10,7 +10,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
-// From level 7, these rules keep a compensation, a clean-up or a signal that level 6 loses with a warning.
+// These rules keep a compensation, a clean-up or a signal that the end of a job would lose.
 
 // keepDoubtful runs just before a commit succeeds.
 func (m *model) keepDoubtful(x *modelMessage) {
@@ -19,7 +19,7 @@ func (m *model) keepDoubtful(x *modelMessage) {
 		m.readLabels(q, x)
 	}
 	for _, e := range x.compensations() {
-		if m.level < 7 || m.blocksCompensation(q, e) || !x.isInDoubt(e.Name) {
+		if m.blocksCompensation(q, e) || !x.isInDoubt(e.Name) {
 			continue
 		}
 		m.note("a commit keeps a compensation", true)
@@ -59,7 +59,7 @@ func (m *model) declineUnseenCommit(x *modelMessage) {
 
 // cleansUpWith reports whether a wait is a call that no stop may end.
 func (m *model) cleansUpWith(x *modelMessage, w *fsmpb.Wait) bool {
-	if m.level < 7 || w.Kind != callEntry || w.Rollback != nil || x.commits() || len(x.compensations()) > 0 {
+	if w.Kind != callEntry || w.Rollback != nil || x.commits() || len(x.compensations()) > 0 {
 		return false
 	}
 	var isHandling, hasCalledSince, isKnownQueue, wasKnownQueue bool
@@ -79,16 +79,16 @@ func (m *model) cleansUpWith(x *modelMessage, w *fsmpb.Wait) bool {
 
 // mustCleanUpItself reports whether no compensation of its call undoes the steps of a child.
 func (m *model) mustCleanUpItself(x *modelMessage) bool {
-	if m.level < 7 || !x.began || !x.isAwaited() {
+	if !x.began || !x.isAwaited() {
 		return false
 	}
 	parent, _ := m.tieOf(x)
-	return parent == nil || x.parent.call == "" || parent.newest(compensationEntry, x.parent.call) == nil
+	return parent == nil || parent.newest(compensationEntry, x.parent.call) == nil
 }
 
 // diedOfSignal returns the name of the signal that a redo can drop, or "".
 func (m *model) diedOfSignal(x *modelMessage) string {
-	if m.level >= 7 && x.cause.GetKind() == signalEntry {
+	if x.cause.GetKind() == signalEntry {
 		return x.cause.Name
 	}
 	return ""
@@ -105,7 +105,7 @@ func (m *model) keepsSignal(x *modelMessage) bool {
 
 // commitInDoubt lets a job commit after a charge has failed, and retries the compensation in several ways.
 func (c *comparison) commitInDoubt(t *rapid.T) {
-	s, queue := c.speaker, c.editionQueue(t)
+	s, queue := c.speaker, c.emptyQueue(t)
 	c.say(t, sendAll(queue, s.message(t, queue, []byte("order"))))
 	number := c.model.sent
 	c.try(t, number, "charge", false)

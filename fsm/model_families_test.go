@@ -12,10 +12,10 @@ import (
 // modelTie is what a parent knows of a child that is bound or has failed. It does not
 // know where the child is, so the model searches all queues.
 type modelTie struct {
-	record       *fsmpb.Step // of the child's item; nil: there is none yet
-	failedIn     string
-	deliveries   uint32 // of the parent when the child failed
-	began, bound bool
+	record     *fsmpb.Step // of the child's item; nil: there is none yet
+	failedIn   string
+	deliveries uint32 // of the parent when the child failed
+	began      bool
 }
 
 func (m *model) tie(q *modelQueue, parent, child *modelMessage, tie *modelTie) {
@@ -98,13 +98,12 @@ func (m *model) familyDue(parent *modelMessage) int {
 
 // modelReport is the end of a child, which its parent learns after the command.
 type modelReport struct {
-	child           *modelMessage
-	value, reason   string
-	ranIn           string // empty: it was purged
-	isLate          bool   // the child has reported its death before
-	isUnseen        bool   // it was never delivered
-	isTechnical     bool   // nobody has decided on its death
-	isInterruptible bool
+	child         *modelMessage
+	value, reason string
+	ranIn         string // empty: it was purged
+	isLate        bool   // the child has reported its death before
+	isUnseen      bool   // it was never delivered
+	isTechnical   bool   // nobody has decided on its death
 }
 
 // childEnds reports the end of a child in q, which is nil after a purge. Without a reason, the child
@@ -113,7 +112,7 @@ func (m *model) childEnds(q *modelQueue, x *modelMessage, value, reason string) 
 	if x.parent == nil {
 		return
 	}
-	r := modelReport{x, value, reason[:min(len(reason), 512)], cmp.Or(x.source, m.nameOf(q)), x.parent.knows, m.level >= 7 && q != nil && x.deliveries == 0 && reason != "dead", false, q.interrupts(x)}
+	r := modelReport{x, value, reason[:min(len(reason), 512)], cmp.Or(x.source, m.nameOf(q)), x.parent.knows, q != nil && x.deliveries == 0 && reason != "dead", false}
 	if !r.isLate || reason == "" && !x.cleanedUp {
 		m.reports = append(m.reports, r)
 	}
@@ -123,7 +122,7 @@ func (m *model) childEnds(q *modelQueue, x *modelMessage, value, reason string) 
 // childDies reports the death of a job, if that is a child.
 func (m *model) childDies(q *modelQueue, x *modelMessage, reason string, isTechnical bool) {
 	isAwaited := x.isAwaited()
-	if m.level >= 7 && isAwaited && x.givenUp && isTechnical {
+	if isAwaited && x.givenUp && isTechnical {
 		reason, isTechnical = "cancelled", false
 	}
 	m.childEnds(q, x, "", reason)
@@ -159,13 +158,8 @@ func (m *model) canGrow(x *modelMessage, bytes, reserved int) bool {
 
 func (m *model) tell(q *modelQueue, x *modelMessage, r modelReport) {
 	x.open--
-	if r.reason == "cancelled" && (x.wait.timedOut || x.givenUp && q.isEdition2()) {
-		if x.wait.timedOut {
-			r.reason = "timeout"
-		}
-		if c := r.child; r.ranIn != "" && c.began && !c.has(stopEntry) && !c.isSaga() && !x.isSaga() && !r.isInterruptible {
-			x.abandonedIn = x.wait.name
-		}
+	if r.reason == "cancelled" && x.wait.timedOut {
+		r.reason = "timeout"
 	}
 	e := &fsmpb.Step{
 		Kind: childEntry, Name: x.wait.name, Index: r.child.parent.index, Child: r.child.number,

@@ -44,8 +44,6 @@ func (m *model) featuresOf(q *modelQueue, x *modelMessage) []jobFeature {
 		{"pause", m.paused},
 		{"pause by a job", q.pause != nil || q.isPaused(x.group)},
 		{"task", m.activeTask(q) != nil},
-		{"workflow", q.isWorkflow()},
-		{"edition 2", q.isEdition2()},
 		{"tries", len(x.tries) > 0},
 		{"resumes", x.resumes},
 		{"postponed", x.postponed > 0},

@@ -64,15 +64,9 @@ func (m *model) finish(q *modelQueue, x *modelMessage, how, result string) {
 	}
 	m.endWait(q, x, how == "cancelled")
 	m.makeWay(q, x)
-	m.leaveShared(q, x)
-	m.adviseDeadChildren(x)
 	m.parentEnds(x)
 	x.stopsRunning()
 	q.jobLeaves(x)
-	if x.open > 0 && !x.wait.binds {
-		m.warn(WarnChildrenContinue, x.wait.name)
-	}
-	m.adviseAbandoned(x)
 	if x.wait = nil; how == "done" {
 		m.adviseIgnoredStop(q, x)
 		m.childEnds(q, x, result, "")

@@ -164,7 +164,7 @@ func (s *speaker) flowCommand(t *rapid.T, queue string) *fsmpb.Command {
 // commandFor mostly does what a worker or an operator would do with a job in its state.
 func (s *speaker) commandFor(t *rapid.T, q *modelQueue, x *modelMessage) *fsmpb.Command {
 	queue := s.model.nameOf(q)
-	goesOn := x.place == "leased" && !x.hasSteps() || x.hasSteps() && q.isWorkflow()
+	goesOn := x.place == "leased" || x.hasSteps()
 	canBeReplaced := goesOn && x.key != "" && q.settings.Fifo == 0
 	isDead := x.place == "dead" || x.source != "" && x.place == "ready"
 	switch {

@@ -29,7 +29,7 @@ func (m *model) deleteAndSend(by *modelCaller, q *modelQueue, c *fsmpb.DeleteMes
 			return &fsmpb.Result{Value: &fsmpb.Result_Delete{Delete: result}}, true
 		}
 		m.cancelledKey = ""
-		if r := c.Receipts[0]; r.Key != "" && m.level >= keysLevel {
+		if r := c.Receipts[0]; r.Key != "" {
 			text := q.inGroup(r.Group, r.Key)
 			if slices.ContainsFunc(q.messages, func(o *modelMessage) bool { return o != x && o.name == text && !o.hasDied() }) {
 				return coded(CodeKeyTaken), false
@@ -106,7 +106,6 @@ func (m *model) sendEach(by *modelCaller, from *modelQueue, x *modelMessage, job
 		m.note("a member passes the limit of a subscriber", !slices.ContainsFunc(jobs, func(f *fsmpb.QueuedMessage) bool { return m.queues[f.Queue] == to }))
 		m.awaitRoom(from, to)
 	}
-	m.adviseFollowUps(x, jobs, sent)
 	return sent
 }
 
@@ -201,9 +200,6 @@ func (m *model) cannotSend(by *modelCaller, q *modelQueue, x, ending *modelMessa
 			}
 			continue
 		}
-		if isReplacement(f.Message) && signals[name] != nil && !to.isWorkflow() {
-			return i, &fsmpb.Error{Code: CodeKeyTaken}
-		}
 		first, older := m.existing(to, f.Message, ending)
 		isFreed := first == x.number && x.hasSteps() || to == q && key == m.cancelledKey
 		if isFreed && ending != nil && asked == byWindow {
@@ -212,10 +208,6 @@ func (m *model) cannotSend(by *modelCaller, q *modelQueue, x, ending *modelMessa
 		isSecond := key != "" && keys[name]
 		if first != 0 && !isSecond || isSecond && !isReplacement(f.Message) {
 			continue // a duplicate
-		}
-		getsSignals := older != nil && ending != nil && to.sharingWith(older) == ending
-		if (older.blocksReplacement() || getsSignals) && !isSecond && !to.isWorkflow() {
-			return i, &fsmpb.Error{Code: CodeKeyTaken}
 		}
 		keys[name] = true
 		if _, err := m.setToJoin(by, f.Message.Set, x); err != nil {
@@ -250,7 +242,7 @@ func (m *model) cannotSend(by *modelCaller, q *modelQueue, x, ending *modelMessa
 				}
 			case c.Overflow && added[taker] > 2*limit:
 				return i, &fsmpb.Error{Code: CodeInvalid}
-			case taker == q && added[taker] == 1 && m.level >= 7: // it takes the place of its sender
+			case taker == q && added[taker] == 1: // it takes the place of its sender
 			case !c.Overflow && length >= limit:
 				return i, &fsmpb.Error{Code: CodeQueueFull}
 			case c.Overflow && length >= 2*limit && !passes(taker):

@@ -100,7 +100,7 @@ func (m *model) waitsOn(x, o *modelMessage) bool {
 func (m *model) groupToHold(q, to *modelQueue, x *modelMessage, n *fsmpb.NewMessage) modelGroup {
 	own, target := modelGroup{q, x.group}, modelGroup{to, n.Group}
 	switch {
-	case q.settings.Fifo == 0 || m.level < keysLevel, target != own && len(target.holders()) > 0:
+	case q.settings.Fifo == 0, target != own && len(target.holders()) > 0:
 		return modelGroup{}
 	case target == own:
 		n.Priority = 1
@@ -113,7 +113,7 @@ func (m *model) groupToHold(q, to *modelQueue, x *modelMessage, n *fsmpb.NewMess
 // reviewHolder runs when a job goes from q to the queue to, which is nil at its end.
 func (m *model) reviewHolder(q, to *modelQueue, x *modelMessage, died bool) {
 	g := cmp.Or(x.holds, modelGroup{q, x.group})
-	if m.level < keysLevel || g.queue.settings.Fifo == 0 || m.queues[m.nameOf(g.queue)] != g.queue {
+	if g.queue.settings.Fifo == 0 || m.queues[m.nameOf(g.queue)] != g.queue {
 		return
 	}
 	canUndo := x.holds.queue != nil || died && (x.commits() || len(x.compensations()) > 0)

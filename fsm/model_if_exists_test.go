@@ -133,7 +133,6 @@ func (m *model) deleteReceiver(q *modelQueue, x *modelMessage, c *fsmpb.DeleteMe
 		if dies {
 			x.receivedMS = 0
 		}
-		m.warn(WarnSignalsUnreported)
 		return ""
 	}
 	return code
@@ -142,8 +141,7 @@ func (m *model) deleteReceiver(q *modelQueue, x *modelMessage, c *fsmpb.DeleteMe
 // bequeath passes on the unread signals of a job that has ended, and returns the lost ones.
 // A follow-up job with the same key, whose number is above last, gets all of them.
 // Any other job with that key gets only the signals that came from sends.
-// If there are such signals and that job is a waiting replacement, the job that it waits for gets them, and the rest are lost
-// below keysLevel.
+// If there are such signals and that job is a waiting replacement, the job that it waits for gets them.
 func (m *model) bequeath(q *modelQueue, x *modelMessage, last uint64, unread []*fsmpb.Step) (lost []*fsmpb.Step) {
 	if len(unread) == 0 || x.key == "" {
 		return unread
@@ -151,7 +149,7 @@ func (m *model) bequeath(q *modelQueue, x *modelMessage, last uint64, unread []*
 	heir := m.openWith(q, q.inGroup(x.group, x.key), nil)
 	getsAll := heir != nil && heir.number > last && m.cannotTake(heir, unread...) == nil
 	successor := heir
-	getsNamed := getsAll && m.level >= keysLevel
+	getsNamed := getsAll
 	if heir != nil && q.find(heir.waitsFor) != nil && slices.ContainsFunc(unread, wasSent) {
 		heir, getsAll = q.find(heir.waitsFor), false
 	}

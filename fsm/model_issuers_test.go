@@ -31,9 +31,6 @@ func (m *model) putIssuer(by *modelCaller, c *fsmpb.Issuer) *fsmpb.Result {
 	if err := by.lacks(fsmpb.Verb_ADMIN, ""); err != nil {
 		return err
 	}
-	if slices.ContainsFunc(c.Rules, func(r *fsmpb.IssuerRule) bool { return m.isTooNew(r.Can) }) {
-		return coded(CodeInvalid)
-	}
 	next, old := proto.CloneOf(c), m.issuers[c.Name]
 	ids := map[string][]uint64{} // of the old rules, by their claims
 	claims := func(r *fsmpb.IssuerRule) string { return string(encode(&fsmpb.IssuerRule{Claims: r.Claims})) }

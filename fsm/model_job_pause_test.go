@@ -18,11 +18,9 @@ func (m *model) pauseBy(q *modelQueue, x *modelMessage, c *fsmpb.PauseRequest) {
 	if c == nil {
 		return
 	}
-	noGroup := c.Group && x.group == "" && m.level < 7
-	m.advise(noGroup, WarnPauseWithoutGroup)
-	m.advise(!noGroup && c.Seconds > 86_400, WarnPauseShortened)
+	m.advise(c.Seconds > 86_400, WarnPauseShortened)
 	m.advise(!c.Group && c.Seconds > 3_600 && c.Seconds <= 86_400, WarnLongPause, fmt.Sprint(c.Seconds/60))
-	if noGroup || c.Seconds == 0 {
+	if c.Seconds == 0 {
 		return
 	}
 	q = cmp.Or(m.limiterOf(q), q)

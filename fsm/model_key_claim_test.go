@@ -227,9 +227,6 @@ func (m *model) lookAtFirst(q *modelQueue, x *modelMessage) {
 // claimKeys lets jobs without keys claim the few that other jobs have, also as children.
 func (c *comparison) claimKeys(t *rapid.T) {
 	s := c.speaker
-	if c.model.level < claimsLevel {
-		return
-	}
 	c.prepareQueues(t)
 	usual := fsmpb.IfExists(draw(t, "if exists", 1, 5))
 	for range draw(t, "steps", 10, 30) {

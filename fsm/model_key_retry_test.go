@@ -41,7 +41,7 @@ func (m *model) supersede(q *modelQueue, x *modelMessage) {
 
 // hasRival reports whether a job that has died needs force to continue in the queue to.
 func (m *model) hasRival(q, to *modelQueue, x *modelMessage) bool {
-	if m.level < keysLevel || m.nameOf(to) != cmp.Or(x.source, m.nameOf(q)) || x.key == "" {
+	if m.nameOf(to) != cmp.Or(x.source, m.nameOf(q)) || x.key == "" {
 		return false
 	}
 	if x.rival != 0 || q.successorOf(x) != nil {
@@ -105,7 +105,7 @@ func (m *model) cancelByKey(q *modelQueue, x *modelMessage, text string, how *fs
 // continueSender lets the next run of a poller take over its key.
 func (m *model) continueSender(q *modelQueue, x *modelMessage, jobs []*fsmpb.QueuedMessage, ends bool) {
 	own := slices.DeleteFunc(slices.Clone(jobs), func(f *fsmpb.QueuedMessage) bool { return m.queues[f.Queue] != q })
-	if len(own) != 1 || m.level < keysLevel {
+	if len(own) != 1 {
 		return
 	}
 	n := own[0].Message

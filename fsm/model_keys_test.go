@@ -41,7 +41,7 @@ func (m *model) createKey(by *modelCaller, c *fsmpb.CreateAPIKey) *fsmpb.Result 
 	} else if err := by.lacks(fsmpb.Verb_ADMIN, ""); err != nil {
 		return err
 	}
-	if isModelAdmin(c.Can) || m.isTooNew(c.Can) || slices.ContainsFunc(m.keys, func(k *fsmpb.APIKey) bool { return bytes.Equal(k.Hash, c.Hash) }) {
+	if isModelAdmin(c.Can) || slices.ContainsFunc(m.keys, func(k *fsmpb.APIKey) bool { return bytes.Equal(k.Hash, c.Hash) }) {
 		return coded(CodeInvalid)
 	}
 	k := &fsmpb.APIKey{Id: m.newID(), CreatedBy: by.name, Can: c.Can, Name: c.Name, Hash: c.Hash, CreatedMs: m.now, Owner: owner, NoSqs: c.NoSqs}
@@ -58,7 +58,7 @@ func (m *model) updateKey(by *modelCaller, c *fsmpb.UpdateAPIKey) *fsmpb.Result 
 	switch {
 	case k == nil:
 		return coded(CodeAPIKeyNotFound)
-	case isModelAdmin(c.Can), m.isTooNew(c.Can), k.Owner != "" && len(c.Can) > 0:
+	case isModelAdmin(c.Can), k.Owner != "" && len(c.Can) > 0:
 		return coded(CodeInvalid)
 	case len(c.Can) > 0:
 		k.Can = c.Can

@@ -23,9 +23,6 @@ var (
 )
 
 func (s *speaker) labels(t *rapid.T) []string {
-	if s.model.level < 7 {
-		return nil
-	}
 	return slices.Clone(one(t, "labels", [][]string{{"order", "region"}, nil, {"order"}, {"group", "order", "region"}, nil, {"group"}}))
 }
 
@@ -167,9 +164,7 @@ func (x *modelMessage) hasLabels(f *fsmpb.MessageFilter) bool {
 // relabel changes the labels of queues that have jobs, and moves jobs while the timer indexes them.
 func (c *comparison) relabel(t *rapid.T) {
 	s := c.speaker
-	if c.prepareQueues(t); c.model.level < 7 {
-		return
-	}
+	c.prepareQueues(t)
 	for range draw(t, "changes", 1, 3) {
 		queue := one(t, "queue", sharedQueues)
 		var jobs []*fsmpb.NewMessage

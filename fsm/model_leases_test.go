@@ -143,13 +143,11 @@ func (m *model) addSettings(q *modelQueue, c *fsmpb.ReceiveMessage, result *fsmp
 	if c.History && len(result.Deliveries) > 0 {
 		result.MaxAttempts, result.Rollbacks = new(q.settings.MaxAttempts), c.Rollbacks
 		if c.Rollbacks {
-			result.Edition = max(1, q.settings.Edition)
+			result.Edition = 2
 		}
-		if m.level >= 7 {
-			result.Level = m.level
-		}
+		result.Level = m.level
 		if c.Tries {
-			result.Workflow = new(q.isWorkflow())
+			result.Workflow = new(true)
 		}
 	}
 }

@@ -44,7 +44,7 @@ func (m *model) lookAtTargets(q *modelQueue) {
 			m.awaitRoom(q, to)
 		}
 	}
-	if m.level >= 7 && len(q.fullTargets) > 0 {
+	if len(q.fullTargets) > 0 {
 		q.watch = m.watchTargets(q, before)
 	}
 	m.note("a full target stays full", len(q.fullTargets) > 0)

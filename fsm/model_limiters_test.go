@@ -19,7 +19,6 @@ const wholeLimiter = ""
 type modelLimits struct {
 	tickets     []*modelTicket  // of a limiter, for the whole of it
 	waits       map[string]bool // the groups of a member that are out of the order of deliveries
-	servedMS    int64           // the latest delivery of a member
 	fullTargets []uint64        // IDs of the queues for whose room a member waits
 
 	turnsLeft int                    // how many more turns of groups a member can get
@@ -248,9 +247,7 @@ func (m *model) takesShare(q *modelQueue, x *modelMessage, left map[string]int) 
 		if left[x.group] = m.share(l, x.group, q); left[x.group] == 0 {
 			m.refuse(l, x.group, q)
 			q.waits[x.group] = true
-			if m.level >= 7 {
-				q.claim = cmp.Or(q.claim, x.group)
-			}
+			q.claim = cmp.Or(q.claim, x.group)
 		} else {
 			m.dropTickets(l, x.group, func(t *modelTicket) bool { return t.member == q })
 		}
@@ -276,7 +273,7 @@ func (m *model) releaseClaim(q *modelQueue) {
 
 // allowTurns runs after a receive that had room for more jobs.
 func (m *model) allowTurns(q *modelQueue, jobs int) {
-	if m.level >= 7 && m.limiterOf(q) != nil {
+	if m.limiterOf(q) != nil {
 		q.turnsLeft = min(jobs, len(q.waits))
 	}
 }
@@ -308,7 +305,6 @@ func (m *model) countForLimiter(q *modelQueue, x *modelMessage) {
 		m.note("a limiter counts a job that resumes", x.resumes && l.hasRate())
 		m.note("a member uses its turn", l.ticketOf(wholeLimiter, q).isPresent())
 		m.dropTickets(l, wholeLimiter, func(t *modelTicket) bool { return t.member == q })
-		q.servedMS = m.now
 		m.countRate(l)
 		m.countGroupRate(l, x.group)
 	}
@@ -389,23 +385,17 @@ func (m *model) giveTurns(l *modelQueue, group string) (changed bool) {
 		if t.turnEndMS == 0 || t.turnEndMS > m.now {
 			continue
 		}
-		wasServed := t.member.servedMS > t.turnEndMS-[]int64{1_000, 60_000}[min(t.lapses, 1)]
-		isExcused := !wasServed
-		if m.level >= 7 {
-			isExcused = t.member.claim == group && l.settings.Paused == 0 && l.pause == nil
-		}
+		isExcused := t.member.claim == group && l.settings.Paused == 0 && l.pause == nil
 		if changed = true; group != wholeLimiter && l.ticketOf(wholeLimiter, t.member).isPresent() && isExcused {
 			m.note("the turn of a group lasts while its member waits for the limiter", true)
-			if beginTurn(t); m.level >= 7 {
-				t.turnEndMS = m.now + 60_000
-			}
+			t.turnEndMS = m.now + 60_000
 		} else {
 			m.note("a turn lapses", group == wholeLimiter)
 			m.note("the turn of a group lapses", group != wholeLimiter)
 			t.absent, t.turnEndMS, t.lapses = true, 0, t.lapses+1
 		}
 	}
-	if m.level >= 7 && group != wholeLimiter && m.withoutUnusableTickets(l, group) {
+	if group != wholeLimiter && m.withoutUnusableTickets(l, group) {
 		changed = true
 	}
 	for _, t := range l.line(group) {

@@ -47,9 +47,6 @@ func (m *model) send(by *modelCaller, q *modelQueue, messages []*fsmpb.NewMessag
 			continue
 		}
 		set, err := m.setToJoin(by, n.Set, parent)
-		if older.blocksReplacement() && !q.isWorkflow() {
-			err = &fsmpb.Error{Code: CodeKeyTaken}
-		}
 		if err == nil {
 			err = by.mayNotContinue(n)
 		}
@@ -100,7 +97,7 @@ func (m *model) takeKeyOf(q *modelQueue, x *modelMessage, n *fsmpb.NewMessage) {
 func (m *model) push(sender uint64, q *modelQueue, n *fsmpb.NewMessage, key string, set *modelSet, older *modelMessage) *modelMessage {
 	m.sent++
 	x := &modelMessage{number: m.sent, content: n.Content, key: key, sentMS: m.now, group: n.Group, priority: n.Priority, sender: sender, keepS: n.KeepS, sentKeepS: n.KeepS}
-	if m.level >= keysLevel && sender != 0 && (n.IfExists == fsmpb.IfExists_IGNORE || isReplacement(n)) {
+	if sender != 0 && (n.IfExists == fsmpb.IfExists_IGNORE || isReplacement(n)) {
 		x.ifExists = n.IfExists
 	}
 	if set != nil {
@@ -110,12 +107,11 @@ func (m *model) push(sender uint64, q *modelQueue, n *fsmpb.NewMessage, key stri
 	if n.DelayS != nil {
 		wait = int64(*n.DelayS) * 1000
 	}
-	mayAwaitKey := q.isEdition2() || older != nil && (older.place == "dead" || older.awaitsKey())
 	if older != nil && older.place != "dead" {
 		wait = m.replace(q, older, x, n.IfExists, wait)
 	}
 	late := false
-	if mayAwaitKey && key != "" && m.findsKeyInUse(q, x, n) {
+	if key != "" && m.findsKeyInUse(q, x, n) {
 		x.dueMS, x.output, wait = m.now+wait, m.whyKeyIsInUse(q, q.keyOf(n)), 60_000
 	} else {
 		wait, late = q.inOrder(m.now, wait)
@@ -347,10 +343,9 @@ func (m *model) deleteAll(q *modelQueue, c *fsmpb.DeleteMessage) *fsmpb.DeleteRe
 		case x == nil:
 		case m.resistsDelete(x, r, c.Cancel):
 			code = m.deleteTooEarly(q, x, r, c)
-		case r.Key != "" && m.level >= keysLevel:
+		case r.Key != "":
 			code = m.cancelByKey(q, x, q.inGroup(r.Group, r.Key), c.Cancel, result)
 		case how != "done":
-			m.adviseOtherJob(q, x, r)
 			m.cancel(q, x, c.Cancel, result)
 		case x.hasSends():
 			code = m.deleteReceiver(q, x, c, result)

@@ -67,7 +67,6 @@ func (m *model) move(from, to *modelQueue, x *modelMessage, died bool) {
 	if died || from != to {
 		m.makeWay(from, x)
 		x.stopsRunning()
-		m.adviseAbandoned(x)
 	}
 	m.reviewHolder(from, to, x, died)
 	if from == to {
@@ -81,11 +80,11 @@ func (m *model) move(from, to *modelQueue, x *modelMessage, died bool) {
 	canBeOld := from.settings.RetentionS == 0 || x.diedMS != 0
 	x.source, x.joined, x.diedMS, x.outlived = "", false, 0, false
 	x.name, x.position, x.handled = m.nameIn(to, x), 0, false
-	if !x.countsAsOpen() || m.level < keysLevel || !m.hasQueue(x.reserves.queue) {
+	if !x.countsAsOpen() || !m.hasQueue(x.reserves.queue) {
 		x.reserves = modelReservation{}
 	}
 	m.noteReservation(to, x)
-	if died && (to.settings.Fifo != 0 || m.level >= 7 && canBeOld) {
+	if died && (to.settings.Fifo != 0 || canBeOld) {
 		x.diedMS = m.now
 	}
 	if died {
@@ -167,7 +166,7 @@ func (m *model) returnByID(by *modelCaller, q *modelQueue, x *modelMessage, r *f
 		return nil, CodeKeyTaken
 	}
 	x.content, x.edited = content, x.edited || r.Body != nil
-	if r.Body != nil && m.level >= repairsLevel {
+	if r.Body != nil {
 		x.misfits = slices.ContainsFunc(x.entries, func(e *fsmpb.Step) bool { return e.Kind != signalEntry })
 		backsOff := len(x.failures) > 0 && x.failures[len(x.failures)-1].Delivery == x.deliveries
 		if x.place == "delayed" && !x.hasDied() && !backsOff && to == q && r.DelayS == nil {

@@ -127,13 +127,9 @@ func (m *model) endWait(q *modelQueue, ended *modelMessage, isCancelled bool) {
 		ended.replacedBy = 0
 	}
 	for _, x := range q.messages {
-		switch {
-		case x.waitsFor != ended.number:
-		case q.isEdition2(): // something else can be in its way
+		if x.waitsFor == ended.number {
 			x.waitsFor = 0
-			m.hold(q, x, "delayed", 0)
-		default:
-			m.goOn(q, x)
+			m.hold(q, x, "delayed", 0) // something else can be in its way
 		}
 	}
 }

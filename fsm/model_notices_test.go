@@ -14,7 +14,7 @@ func (m *model) cannotNotify(by *modelCaller, name, target string, fifo uint32) 
 	if target == "" {
 		return nil
 	}
-	if to := m.queues[target]; to != nil && m.level >= noticesLevel {
+	if to := m.queues[target]; to != nil {
 		fifo = min(fifo, to.settings.Fifo)
 	}
 	err := by.lacks(fsmpb.Verb_SEND, target)
@@ -65,7 +65,7 @@ func (m *model) canNotify(q *modelQueue) bool {
 		m.note("a notice waits for a quota", true)
 		return false
 	}
-	takesAny := m.level >= noticesLevel && to != nil && to.settings.Fifo == 0 && !to.storesNothing() && to.selfRegistered == q.selfRegistered
+	takesAny := to != nil && to.settings.Fifo == 0 && !to.storesNothing() && to.selfRegistered == q.selfRegistered
 	return (takesAny || q.canPassTo(to)) && !to.isTemporary() && uint64(len(to.messages)) < to.settings.MaxLength
 }
 

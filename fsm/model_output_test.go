@@ -85,7 +85,7 @@ func (s *stored) addOutput(queue uint64, m message) {
 // addOutput gives output to some writes of a command.
 func (s *speaker) addOutput(t *rapid.T, c *fsmpb.Command) {
 	output := func() *fsmpb.Output {
-		if s.model.level < 7 || !oneIn(t, "output", 3) {
+		if !oneIn(t, "output", 3) {
 			return nil
 		}
 		text := strings.Repeat("a€", one(t, "length of the output", []int{1, 0, 2, 30, 600}))

@@ -205,16 +205,13 @@ func (m *model) mayStall(q *modelQueue) {
 }
 
 func (m *model) resumesFirst(q *modelQueue) bool {
-	if q.hasRate() {
-		return q.isWorkflow()
-	}
-	return m.reached[q]
+	return q.hasRate() || m.reached[q]
 }
 
 // mayHold reports whether a queue can hold back new jobs after a wait has begun.
 func (m *model) mayHold(q *modelQueue, from uint64) bool {
 	t := m.quotaOf(q)
-	if t.GetMaxBytes() == 0 || q.hasRate() && !q.isWorkflow() {
+	if t.GetMaxBytes() == 0 {
 		return false
 	}
 	begun := q.waiting() + q.count("leased")

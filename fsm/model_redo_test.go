@@ -29,7 +29,7 @@ func (x *modelMessage) lastTimeout(name string) (last *fsmpb.Step) {
 
 // canRedo lists the names that a redo accepts.
 func (x *modelMessage) canRedo() (names []string) {
-	if x.parent != nil && x.parent.call != "" {
+	if x.parent != nil {
 		names = append(names, x.parent.call)
 	}
 	for _, e := range x.entries {
@@ -63,7 +63,7 @@ func (m *model) staysDeadLetter(q *modelQueue, x *modelMessage, redo []string) b
 	savedHere := func(name string) bool {
 		return cmp.Or(x.lastNamed(name), x.lastTimeout(name)).GetSavedIn() == m.nameOf(q) || name == m.diedOfSignal(x)
 	}
-	return x.handled && (len(redo) == 0 && m.queues[x.source].isWorkflow() || slices.ContainsFunc(redo, savedHere))
+	return x.handled && (len(redo) == 0 && m.hasQueueOfJobs(x.source) || slices.ContainsFunc(redo, savedHere))
 }
 
 // cannotRetryChild returns an error code if only its parent can retry a job.
@@ -78,13 +78,7 @@ func (m *model) cannotRetryChild(x *modelMessage, r *fsmpb.MessageReturn, moves 
 		m.note("a failed clean-up is retried after the end of its parent", true)
 		return ""
 	}
-	if x.parent.call != "" || !released && m.isInOrDiedIn(x.parent.queue, x.parent.number) {
-		return CodeHasParent
-	}
-	if released || parent == nil || len(parent.ties) == 0 {
-		m.warn(WarnParentFinished, x.parent.queue)
-	}
-	return ""
+	return CodeHasParent
 }
 
 // retry voids what a job that has died repeats in the queue to, or else warns of its failures.
@@ -98,7 +92,6 @@ func (m *model) retry(q, to *modelQueue, x *modelMessage, r *fsmpb.MessageReturn
 		m.note("a retry keeps a signal", true)
 		x.cause = nil
 	}
-	m.advise(x.cause.GetKind() == signalEntry, WarnSignalDropped, cause)
 	m.voidCause(x)
 	for i, name := range r.Redo {
 		e := x.lastNamed(name)
@@ -125,11 +118,6 @@ func (m *model) retry(q, to *modelQueue, x *modelMessage, r *fsmpb.MessageReturn
 		}
 	}
 	m.note("a dead letter is retried in place", x.handled && to == q)
-	if x.handled && to != q && r.Queue == "" && len(r.Redo) == 0 {
-		m.warn(WarnDeadLetterReturned, m.nameOf(to))
-	} else if to != q && r.Queue == "" && len(r.Redo) == 0 {
-		m.advise(x.cleanedUp && x.began, WarnDeadLetterTried, m.nameOf(to))
-	}
 	for _, e := range x.entries {
 		ofNextHandler := x.source == "" || (e.SavedIn == m.nameOf(q)) == (to == q)
 		if repeatsNothing && isSetback(e) && ofNextHandler {

@@ -51,7 +51,7 @@ func (m *model) rerun(by *modelCaller, q *modelQueue, id *fsmpb.Receipt) *fsmpb.
 		return fails(CodeMessageNotFound)
 	case m.unmetCondition(x, id.Version, false) != "":
 		return fails(CodeJobChanged)
-	case isRerun, m.level >= repairsLevel && (x.lostInput || x.hasSends()):
+	case isRerun, x.lostInput || x.hasSends():
 		m.note("a second rerun is refused", isRerun)
 		return fails(wrongState)
 	case m.cannotMove(x):
@@ -62,7 +62,7 @@ func (m *model) rerun(by *modelCaller, q *modelQueue, id *fsmpb.Receipt) *fsmpb.
 		return &fsmpb.ReturnedMessage{Error: err.Error}
 	}
 	n := &fsmpb.NewMessage{Content: x.content, Group: x.group, Key: x.key, Priority: x.priority, KeepS: x.sentKeepS}
-	if x.key == "" && m.level >= repairsLevel {
+	if x.key == "" {
 		n.KeepS = new(max(q.keeps(x), q.keeps(&modelMessage{keepS: x.sentKeepS})))
 	}
 	if x.once {
@@ -86,18 +86,14 @@ func (m *model) rerun(by *modelCaller, q *modelQueue, id *fsmpb.Receipt) *fsmpb.
 		return fails(CodeQueueFull)
 	}
 	m.note("a job with a key is rerun", x.key != "")
-	if m.level >= versionsLevel {
-		x.deliveries++
-	}
+	x.deliveries++
 	var again *modelMessage
 	if x.key != "" {
 		again = m.pushWithKey(x.sender, q, n, nil, nil)
 	} else { // also where a send would get the hash of its body
 		again = m.push(x.sender, q, n, "", nil, nil)
-		again.claimed = m.level >= claimsLevel
-		if m.level >= repairsLevel {
-			x.rerunAs = again.number
-		}
+		again.claimed = true
+		x.rerunAs = again.number
 		if lastIn == q {
 			last.rerunAs = again.number
 		}
@@ -151,7 +147,6 @@ func (c *comparison) repairRarely(t *rapid.T, queue string, x *modelMessage) boo
 	id := &fsmpb.Receipt{Number: x.number}
 	switch {
 	case contentOf(x.content).Compensates != nil:
-		c.pickEdition(t, queue)
 		c.runTask(t, &fsmpb.CreateTask{Queue: queue, Filter: &fsmpb.MessageFilter{}}, nil)
 	case x.source != "":
 		c.say(t, updateQueue(&fsmpb.UpdateQueue{Name: queue, KeepFinishedS: new(uint32(60))}))

@@ -129,7 +129,7 @@ func modelRound(t *rapid.T) {
 	witnessRound(t)
 	one(t, "other witness", []func(*rapid.T){
 		callRound, boundChildrenRound, continuationsRound, sharedLettersRound, foreignStepsRound,
-		stepSendsRound, sentSignalsRound, stopRound, drainRound, sagaRound, editionRound, limiterRound,
+		stepSendsRound, sentSignalsRound, stopRound, drainRound, sagaRound, ordersRound, limiterRound,
 	})(t)
 	c := newComparison(t, 3)
 	actions := c.logActions()

@@ -8,7 +8,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
-// In edition 2, a key stays in use until the work of its job is done or undone.
+// A key stays in use until the work of its job is done or undone.
 
 // modelReservation names a key of a queue. The zero value is none.
 type modelReservation struct {
@@ -25,7 +25,7 @@ func (x *modelMessage) countsAsOpen() bool { return x.isOpen() || x.place == "de
 
 // keepsKeyOf reports whether the retry of a dead job could still ship.
 func (q *modelQueue) keepsKeyOf(x *modelMessage) bool {
-	return q.isEdition2() && (x.commits() || len(x.compensations()) > 0)
+	return x.commits() || len(x.compensations()) > 0
 }
 
 func (q *modelQueue) hasWindow(x *modelMessage) bool {
@@ -35,7 +35,7 @@ func (q *modelQueue) hasWindow(x *modelMessage) bool {
 // leaveKey frees the key of a job that dies or moves, unless the job keeps it.
 func (m *model) leaveKey(q *modelQueue, x *modelMessage, stays bool) {
 	hasKey := x.key != "" && x.countsAsOpen() && (x.name != "" || !q.hasWindow(x))
-	isReserving := x.reserves.queue != 0 && x.countsAsOpen() && m.level >= keysLevel
+	isReserving := x.reserves.queue != 0 && x.countsAsOpen()
 	x.keepsKey = stays && (hasKey && q.keepsKeyOf(x) || isReserving)
 	m.note("a dead job keeps its key", x.keepsKey)
 	if !x.keepsKey {
@@ -46,7 +46,7 @@ func (m *model) leaveKey(q *modelQueue, x *modelMessage, stays bool) {
 // isWithdrawn reports whether a job, which can be nil, will not do the work of a send with its key.
 // One without steps can simply be replaced.
 func (q *modelQueue) isWithdrawn(x *modelMessage, n *fsmpb.NewMessage) bool {
-	isStopped := q.isEdition2() && x != nil && x.stop != nil && x.commit() == nil
+	isStopped := x != nil && x.stop != nil && x.commit() == nil
 	return isStopped && (x.hasSteps() || !isReplacement(n))
 }
 
@@ -58,7 +58,6 @@ func (m *model) findsKeyInUse(q *modelQueue, x *modelMessage, n *fsmpb.NewMessag
 	m.freeKeys(q, func(k *modelKey) bool { return k.text == q.keyOf(n) })
 	isInUse := m.isKeyInUse(q, x, q.keyOf(n))
 	m.note("a job awaits its key in a FIFO queue", isInUse && q.settings.Fifo != 0)
-	m.note("a job awaits its key after a change to edition 1", isInUse && !q.isEdition2())
 	return isInUse
 }
 

@@ -31,9 +31,7 @@ func (m *model) returnAll(p *fsmpb.Principal, c *fsmpb.ReturnMessage) *fsmpb.Res
 				if _, code := m.received(q, r.Receipt); code == CodeMessageNotLeased && isPlain && (p == nil || x.unconfirmed) {
 					m.endAttempt(q, x, r, true) // it has expired on its way
 					if x.place == "cancelled" { // the job had a stop, and the return still succeeds
-						if returned = new(fsmpb.ReturnedMessage); m.level >= 7 {
-							returned.State = x.state()
-						}
+						returned = &fsmpb.ReturnedMessage{State: x.state()}
 						continue
 					}
 					r = proto.CloneOf(r)
@@ -80,11 +78,6 @@ func (m *model) returnOne(by *modelCaller, q *modelQueue, r *fsmpb.MessageReturn
 	}
 	if x != nil && r.Claim != nil {
 		read += len(x.content)
-	}
-	if x != nil && x.receivedMS != 0 && r.Wait.GetKind() == signalEntry {
-		if next := q.sharingWith(x); next != nil {
-			read += next.weight() - len(next.content)
-		}
 	}
 	defer func() {
 		m.warnings = nil
@@ -275,7 +268,7 @@ func (m *model) applyReturn(q, to *modelQueue, x *modelMessage, r *fsmpb.Message
 	m.move(q, to, x, died)
 	m.settle(q, to, x, died, wait)
 	x.recordFailure(m.now, r.Error)
-	if backsOff && x.place == "delayed" && q.isEdition2() {
+	if backsOff && x.place == "delayed" {
 		x.failures[len(x.failures)-1].BacksOff = true
 	}
 	m.leaveNote(q, to, x, died)

@@ -108,16 +108,8 @@ func (c *comparison) runSagas(t *rapid.T) {
 	c.check(t)
 }
 
-// makeWorkflow turns that setting on for the queue of a job.
-func (c *comparison) makeWorkflow(t *rapid.T, number uint64) {
-	if q, _ := c.model.locate(number); q != nil && !q.isWorkflow() {
-		c.say(t, updateQueue(&fsmpb.UpdateQueue{Name: c.model.nameOf(q), Workflow: new(uint32(1))}))
-	}
-}
-
 // try begins a step with options.
 func (c *comparison) try(t *rapid.T, number uint64, name string, commits bool) {
-	c.makeWorkflow(t, number)
 	if queue, r := c.lease(t, number); r != nil {
 		c.say(t, tryWith(queue, r, name, c.speaker.options(t, commits)))
 	}
@@ -238,7 +230,6 @@ func (c *comparison) chargeAndShip(t *rapid.T, queue string, x *modelMessage) {
 func (c *comparison) loseCleanUp(t *rapid.T) {
 	c.prepareQueues(t)
 	s, parent := c.speaker, c.jobToFollow(t)
-	c.makeWorkflow(t, parent)
 	call := s.call(t, "book", one(t, "to", sharedQueues), 1)
 	call.HasTimeout = true
 	c.work(t, parent, &fsmpb.MessageReturn{Wait: call, DelayS: new(uint32(10))})

@@ -84,8 +84,6 @@ func (m *model) optionRecords(by *modelCaller, q *modelQueue, x *modelMessage, w
 	case x.commit() == nil && x.stop != nil:
 		m.note("a stop comes before a commit", commits && x.isSaga())
 		return nil, &fsmpb.Error{Code: CodeJobStopped}
-	case !x.isSaga() && !q.isWorkflow():
-		return nil, &fsmpb.Error{Code: invalidStep}
 	case holds:
 		e, err := m.compensation(by, q, x, proto.CloneOf(o.OnRollback))
 		if err != nil {
@@ -150,7 +148,6 @@ func (m *model) saveOptions(q *modelQueue, x *modelMessage, added, entries []*fs
 	for _, e := range added {
 		m.addEntry(x, e)
 		if e.Kind == commitEntry {
-			m.adviseDroppedCompensation(x)
 		}
 	}
 	x.catchesStop = false
@@ -160,9 +157,7 @@ func (m *model) saveOptions(q *modelQueue, x *modelMessage, added, entries []*fs
 
 // protect makes a queue refuse a purge whose check is older than a time.
 func (m *model) protect(q *modelQueue, untilMS int64) {
-	if m.level >= 7 {
-		q.protectedMS = max(q.protectedMS, untilMS)
-	}
+	q.protectedMS = max(q.protectedMS, untilMS)
 }
 
 // beginTry stores a try and its options, or nothing.
@@ -198,19 +193,7 @@ func (m *model) stepEnds(x *modelMessage, step *fsmpb.Step) {
 // declineCommit voids a commit that has had no effect.
 func (m *model) declineCommit(x *modelMessage) {
 	x.commit().VoidMs = m.now
-	q, _ := m.locate(x.number)
-	x.catchesStop = !x.has(compensationEntry) && (x.stop == nil || q.isEdition2())
-}
-
-// adviseDroppedCompensation names the newest step or call that may have had an effect although it has
-// failed, and that a commit leaves without its compensation.
-func (m *model) adviseDroppedCompensation(x *modelMessage) {
-	for _, e := range slices.Backward(x.entries) {
-		if e.Technical && isSetback(e) && x.newest(compensationEntry, e.Name) != nil {
-			m.warn(WarnCompensationDropped, e.Name)
-			return
-		}
-	}
+	x.catchesStop = !x.has(compensationEntry)
 }
 
 // reviewCommit commits a job if all children of its commit have succeeded. Otherwise it returns
@@ -242,8 +225,7 @@ func (x *modelMessage) commitUnknown(reason string) string {
 func (m *model) noteFailure(q *modelQueue, x *modelMessage, r *fsmpb.MessageReturn) {
 	m.note("a failure cannot roll back a commit", r.RollBack && x.commits())
 	if r.RollBack && x.stop == nil && x.commit() == nil && x.has(compensationEntry) {
-		m.note("a technical failure rolls back in edition 1", r.Technical && !q.isEdition2())
-		if r.Technical && q.isEdition2() {
+		if r.Technical {
 			m.note("a technical failure holds a job", true)
 			return
 		}
@@ -275,9 +257,6 @@ func jobOfCompensation(e *fsmpb.Step) *fsmpb.NewMessage {
 // undone returns what the compensation of a step or call learns.
 func (m *model) undone(q *modelQueue, x *modelMessage, name string) *fsmpb.Compensated {
 	c := &fsmpb.Compensated{Queue: m.nameOf(q), Job: x.number, Step: name}
-	if !q.isEdition2() {
-		return c
-	}
 	c.Reason = x.shownStop().GetReason()
 	saved := x.lastNamed(name)
 	if saved == nil {
@@ -314,7 +293,6 @@ func (m *model) rollBack(q *modelQueue, x *modelMessage) {
 	m.readLabels(q, x)
 	for _, e := range x.compensations() {
 		if m.blocksCompensation(q, e) {
-			m.warn(WarnRollbackBlocked, e.Queue)
 			m.kill(q, x, fmt.Sprintf(rollbackBlockedError, e.Queue))
 			return
 		}
@@ -332,12 +310,12 @@ func (m *model) rollBack(q *modelQueue, x *modelMessage) {
 		holds := m.groupToHold(q, to, x, n)
 		sent := m.sendCompensation(q, x, e, n)
 		sent.holds = holds
-		if q.isEdition2() && x.key != "" {
+		if x.key != "" {
 			sent.reserves = modelReservation{q.id, q.inGroup(x.group, x.key)}
 			m.noteReservation(to, sent)
 		}
 	}
-	x.place, x.rolledBack, x.isUndone = place, true, m.level >= 7
+	x.place, x.rolledBack, x.isUndone = place, true, true
 	q.rolledBack++
 	m.endStopped(q, x)
 }
@@ -383,7 +361,6 @@ func (m *model) finishTooEarly(q *modelQueue, x *modelMessage) {
 	if x.commits() {
 		reason = x.commitUnknown("The handler has ended without its outcome")
 	}
-	m.warn(WarnNotCommitted)
 	m.kill(q, x, reason)
 }
 

@@ -198,9 +198,7 @@ func (s *speaker) scheduleCommand(t *rapid.T, queue string) *fsmpb.Command {
 		c.Op = &fsmpb.Command_FireSchedule{FireSchedule: &fsmpb.FireSchedule{Name: name}}
 	default:
 		fire := &fsmpb.FireSchedule{Name: name, PlannedMs: known.NextMs, NextMs: s.now + int64(draw(t, "next", 1, 100))*1_000}
-		if s.model.level >= PlannedLevel {
-			fire.Planned = "at nine"
-		}
+		fire.Planned = "at nine"
 		if draw(t, "unknown zone", 0, 9) == 0 {
 			fire.NextMs = 0
 		}

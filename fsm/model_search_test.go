@@ -21,7 +21,7 @@ func eraseJob(queue string, number uint64, isNote bool) *fsmpb.Command {
 // cancelOrErase cancels a job. Or it erases that job, or another job or note of its queue.
 func (s *speaker) cancelOrErase(t *rapid.T, queue string, number uint64) *fsmpb.Command {
 	q := s.model.queues[queue]
-	if q == nil || number == 0 || s.model.level < SearchLevel || !rarely(t, "erase", 4) {
+	if q == nil || number == 0 || !rarely(t, "erase", 4) {
 		return cancelWith(queue, number, s.cancelOptions(t))
 	}
 	if all := slices.Concat(q.messages, q.finished); len(all) > 0 && rapid.Bool().Draw(t, "another job") {

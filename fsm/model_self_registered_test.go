@@ -23,11 +23,6 @@ func (c *modelCaller) lacks(verb fsmpb.Verb, queue string) *fsmpb.Result {
 	return c.lacksOn(verb, queue, queue != "*" && (q == nil || q.selfRegistered))
 }
 
-// isTooNew reports whether the level of the cluster lacks a pattern of these rights.
-func (m *model) isTooNew(can []*fsmpb.Right) bool {
-	return m.level < 7 && slices.ContainsFunc(can, func(r *fsmpb.Right) bool { return r.Pattern == "@registered" })
-}
-
 // hasOtherOrigin reports whether one of these queues exists with another origin.
 func (m *model) hasOtherOrigin(selfRegistered bool, names ...string) bool {
 	return slices.ContainsFunc(names, func(name string) bool {

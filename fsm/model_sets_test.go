@@ -204,7 +204,7 @@ func (m *model) setToJoin(by *modelCaller, name string, parent *modelMessage) (*
 	t, err := m.setOf(by, name)
 	inherits := t != nil && parent != nil && parent.member == t
 	switch {
-	case name != "" && t == nil && parent != nil && m.level >= keysLevel && !m.hasLostSet(parent):
+	case name != "" && t == nil && parent != nil && !m.hasLostSet(parent):
 		return nil, err.Error
 	case name == "", parent != nil && (t == nil || t.hasExpired()), inherits && t.EndedMs != 0,
 		parent != nil && parent.set == name && m.hasLostName(parent):
@@ -252,7 +252,7 @@ func (m *model) joinAsGuest(by *modelCaller, x *modelMessage, n *fsmpb.NewMessag
 
 // addGuest lets a set, which can be nil, count a job.
 func (m *model) addGuest(t *modelSet, x *modelMessage) {
-	if t == nil || m.level < keysLevel || m.sets[t.Name] != t || t.final != nil || x.in(t) != nil {
+	if t == nil || m.sets[t.Name] != t || t.final != nil || x.in(t) != nil {
 		return
 	}
 	guest := &modelMessage{host: x}
@@ -274,7 +274,7 @@ func (m *model) passSets(x, replacement *modelMessage) {
 
 // awaitQuiet gives the worker of a cancelled member time to end it. t can be nil.
 func (m *model) awaitQuiet(t *modelSet) {
-	if t != nil && t.final == nil && m.level >= keysLevel {
+	if t != nil && t.final == nil {
 		t.QuietMs = m.now + 15_000
 	}
 }

@@ -65,9 +65,6 @@ func (s *speaker) settings(t *rapid.T, name string) *fsmpb.QueueSettings {
 		}
 		setting.Put(o, int64(one(t, setting.Name, values)))
 	}
-	if s.model.level < 7 {
-		o.Interruptible, o.MaxSchedules = 0, 0
-	}
 	if oneIn(t, "subscriber", 2) {
 		o.Topics = s.topics(t)
 	}
@@ -130,9 +127,6 @@ func (s *speaker) update(t *rapid.T, name string) *fsmpb.UpdateQueue {
 			setting.Put(u, setting.Of(o))
 		}
 	}
-	if s.model.level < 7 {
-		u.Interruptible, u.MaxSchedules = nil, nil
-	}
 	if rarely(t, "dead_letter_queue", max(3, n)) {
 		u.DeadLetterQueue = &o.DeadLetterQueue
 		u.OnDead = &o.OnDead
@@ -140,7 +134,7 @@ func (s *speaker) update(t *rapid.T, name string) *fsmpb.UpdateQueue {
 	if rarely(t, "with limited_by", max(2, n)) {
 		u.LimitedBy = &o.LimitedBy
 	}
-	if s.model.level >= 7 && rarely(t, "with labels", max(2, n)) {
+	if rarely(t, "with labels", max(2, n)) {
 		u.Labels = &fsmpb.LabelList{Names: o.Labels}
 	}
 	if oneIn(t, "with topics", 4) {

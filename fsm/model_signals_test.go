@@ -73,7 +73,6 @@ func (m *model) signal(by *modelCaller, named *modelQueue, c *fsmpb.SignalMessag
 	if c.Job.Key == "" && x.sender != by.id {
 		e.VoidIn = m.closedSources(by, fsmpb.Verb_MANAGE, x)
 	}
-	e.Shared = x.waitsFor != 0 && c.Job.Key != ""
 	known := x.signalWith(c.IdempotencyKey)
 	reachesMore := slices.ContainsFunc(known.GetVoidIn(), func(in string) bool { return !slices.Contains(e.VoidIn, in) })
 	if known != nil && !reachesMore && known.VoidMs == 0 && (counts(known) || !counts(e)) {
@@ -82,7 +81,7 @@ func (m *model) signal(by *modelCaller, named *modelQueue, c *fsmpb.SignalMessag
 		}
 		return again(result, fsmpb.Replayed_BY_IDEMPOTENCY_KEY), false
 	}
-	if e.Shared && m.level >= keysLevel {
+	if x.waitsFor != 0 && c.Job.Key != "" {
 		return coded(CodeKeyTaken), false
 	}
 	if n, size := x.used(true); n == m.budget.steps || size+len(c.Name+c.Value) > m.budget.signalsBytes {
@@ -93,7 +92,6 @@ func (m *model) signal(by *modelCaller, named *modelQueue, c *fsmpb.SignalMessag
 		return coded(CodeQueueFull), false
 	}
 	m.adviseKey(q, x, c.Job)
-	m.advise(e.Shared, WarnKeyHasTwoJobs, MessageID(x.number))
 	result.Warnings = m.takeWarnings()
 	m.addSignal(q, x, e)
 	return result, true
@@ -104,9 +102,7 @@ func (m *model) addSignal(q *modelQueue, x *modelMessage, e *fsmpb.Step) {
 	if x.wait.endsWith(e) {
 		m.note("another name ends a wait", e.Name != x.wait.name)
 		m.note("a send ends a wait", wasSent(e))
-		if m.level >= 7 {
-			e.ReadAfter = uint32(len(x.entries))
-		}
+		e.ReadAfter = uint32(len(x.entries))
 		m.wakeJob(q, x, m.now)
 	}
 }
@@ -134,7 +130,7 @@ func (m *model) newSignal(by *modelCaller, q *modelQueue, c *fsmpb.SignalMessage
 	if e.ClosedTo == m.nameOf(q) {
 		e.HiddenMs, e.ShownIn = m.now, c.Queue
 	}
-	if c.IdempotencyKey != nil && named.isWorkflow() {
+	if c.IdempotencyKey != nil {
 		e.Key = keyOfSignal(c.IdempotencyKey)
 	}
 	return e
@@ -152,7 +148,7 @@ func (m *model) toSignal(q *modelQueue, c *fsmpb.SignalMessage) (*modelQueue, *m
 			return q, earlier, ""
 		}
 		if running := q.find(x.waitsFor); running != nil && byKey && (running.stop == nil || !q.interrupts(running)) {
-			if !m.shares(running, x, c) {
+			if !running.mayBeForReplacement(c) {
 				x = running
 			}
 		}
@@ -219,4 +215,10 @@ func (m *model) warnOfUnread(q *modelQueue, x *modelMessage, unread []*fsmpb.Ste
 			m.warn(WarnUnreadSignals, e.Name)
 		}
 	}
+}
+
+// mayBeForReplacement reports whether a signal by key could also be meant for the job that waits for x.
+func (x *modelMessage) mayBeForReplacement(c *fsmpb.SignalMessage) bool {
+	isAwaited := x.wait.endsWith(&fsmpb.Step{Kind: signalEntry, Name: c.Name})
+	return !c.Stop && x.source == "" && !x.hasSteps() && !isAwaited
 }

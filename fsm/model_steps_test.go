@@ -46,7 +46,6 @@ type modelFlow struct {
 	catchesStop           bool          // its commit was declined, and it has nothing to undo
 	hasFailed             bool          // an uncaught failure has stopped it
 	read                  []*fsmpb.Step // some run has read the sends among these records
-	abandonedIn           string        // the call whose timeout has cancelled a child with steps
 
 	firstSource string   // in a chain of dead-letter queues
 	voidIn      []string // the sources that are closed to its latest worker
@@ -56,7 +55,6 @@ type modelWait struct {
 	kind     fsmpb.StepKind // SLEEP, SIGNAL or CALL
 	name     string
 	endless  bool
-	binds    bool // its children end with the job
 	beganMS  int64
 	replayMS uint32
 
@@ -175,7 +173,7 @@ func (m *model) mustRead(x *modelMessage, r *fsmpb.MessageReturn, byID bool) boo
 	case r.Restart != nil:
 		return true
 	case r.Wait.GetKind() == callEntry:
-		return r.Wait.Stoppable && m.level >= 7 || x.lastNamed(r.Wait.Name) != nil
+		return r.Wait.Stoppable || x.lastNamed(r.Wait.Name) != nil
 	case r.Wait.GetKind() == signalEntry:
 		return len(x.unseen()) > 0
 	case r.Stopped:
@@ -258,7 +256,7 @@ func (m *model) beginWait(by *modelCaller, q *modelQueue, x *modelMessage, r *fs
 		return nil
 	case err != nil:
 		return err
-	case m.level >= 7 && x.swallowsStop(r.Wait):
+	case x.swallowsStop(r.Wait):
 		m.kill(q, x, fmt.Sprintf(stopSwallowedError, w.name))
 		return nil
 	}
@@ -270,7 +268,6 @@ func (m *model) beginWait(by *modelCaller, q *modelQueue, x *modelMessage, r *fs
 	})
 	m.note("a stop wins against a later signal", stops && !hasCome && slices.ContainsFunc(x.held, w.endsWith))
 	m.note("a new signal wins against a stop", hasCome && stops)
-	hasCome = hasCome || !stops && m.takeShared(q, x, w)
 	if w.kind == callEntry && !stops {
 		err := m.call(by, q, x, r.Wait)
 		if err.GetCode() == CodeQueueFull && r.Wait.Postpone {
@@ -280,13 +277,9 @@ func (m *model) beginWait(by *modelCaller, q *modelQueue, x *modelMessage, r *fs
 		if err != nil {
 			return err
 		}
-		hasCome, w.binds = x.open == 0, q.isWorkflow()
+		hasCome = x.open == 0
 	} else if hasDelay && !hasCome && !stops && !m.hasRoom(x, 1, len(w.name)) {
 		return &fsmpb.Error{Code: invalidStep}
-	}
-	m.advise(x.swallowsStop(r.Wait), WarnStopSwallowed, w.name)
-	if q.hasRate() && !q.isWorkflow() {
-		m.warn(WarnRateCountsRuns, w.name)
 	}
 	if r.Wait.Progress != nil || x.postponed > 0 {
 		x.output = r.Wait.GetProgress()
@@ -307,7 +300,6 @@ func (m *model) beginWait(by *modelCaller, q *modelQueue, x *modelMessage, r *fs
 	case hasCome:
 		m.wakeJob(q, x, m.now)
 	case stops:
-		m.advise(w.kind == callEntry && slices.ContainsFunc(x.entries, isSetback), WarnStopSkipsCall, w.name)
 		m.wakeStopped(q, x, w.kind, w.name)
 	case w.deadlineMS != 0:
 		m.hold(q, x, "delayed", w.deadlineMS-m.now)

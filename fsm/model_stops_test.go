@@ -83,7 +83,7 @@ func (m *model) stopMessage(by *modelCaller, named *modelQueue, c *fsmpb.SignalM
 
 // resistsStop reports whether a job is a compensation, which only a forced stop reaches.
 func (m *model) resistsStop(q *modelQueue, x *modelMessage) bool {
-	return m.level >= versionsLevel && q.isEdition2() && x.kept && !x.isFinished() && contentOf(x.content).Compensates != nil
+	return x.kept && !x.isFinished() && contentOf(x.content).Compensates != nil
 }
 
 // comesTooLate reports whether a stop is rejected because of a commit that it cannot withdraw.
@@ -97,15 +97,6 @@ func (m *model) comesTooLate(q *modelQueue, x *modelMessage, c *fsmpb.SignalMess
 func (m *model) adviseStop(x *modelMessage) {
 	m.advise(x.has(stopEntry), WarnAlreadyStopped, x.newest(stopEntry, "").GetName())
 	m.advise(!x.has(stopEntry) && x.commit() != nil, WarnStopAfterCommit, x.commit().GetName())
-	endsCall := x.stop == nil && x.open > 0 && x.wait.stoppable
-	if !endsCall || x.commit() != nil || x.has(compensationEntry) {
-		return
-	}
-	cleansUp := slices.ContainsFunc(x.entries, func(e *fsmpb.Step) bool {
-		return isSetback(e) && (e.Kind != childEntry || e.Name != x.wait.name)
-	})
-	m.note("a stop ends a queued clean-up call", cleansUp)
-	m.advise(cleansUp, WarnStopSkipsCall, x.wait.name)
 }
 
 // stopForTask is one job of a bulk stop, which needs the permissions of a stop by ID.
@@ -128,8 +119,7 @@ func (m *model) stopForTask(q *modelQueue, x *modelMessage, t *fsmpb.Task) (code
 
 func (m *model) stop(q *modelQueue, x *modelMessage, reason, by string) {
 	m.withdrawCommit(q, x)
-	cancels := !q.isEdition2() && x.stop == nil
-	x.catchesStop = x.catchesStop && x.place != "dead" && !cancels
+	x.catchesStop = x.catchesStop && x.place != "dead"
 	m.note("a second stop", x.stop != nil)
 	if x.stop != nil {
 		if !m.rollBackIfDue(q, x) && q.cancelsAtOnce(x) {
@@ -274,14 +264,14 @@ func (m *model) interruptCall(q *modelQueue, x *modelMessage) {
 // release unties a child from a parent that has ended or restarts.
 func (m *model) release(parent *modelMessage, number uint64) {
 	switch q, x := m.locate(number); {
-	case !parent.ties[number].bound || x == nil || x.source != "":
+	case x == nil || x.source != "":
 	case x.isAwaited() && (x.counted || x.isSaga() || q.interrupts(x)) && (x.began || x.place == "leased"):
 		m.note("the end of a parent stops a bound child", true)
 		x.givenUp = x.givenUp || !x.began
 		m.stop(q, x, "parent_ended", "")
 	case m.hasFailedCleanUp(x):
 		m.note("a child whose clean-up has failed outlasts its parent", true)
-	case m.level >= 7 && x.place == "dead" && x.began && !x.isSaga() && (!parent.isUndone || x.stop != nil):
+	case x.place == "dead" && x.began && !x.isSaga() && (!parent.isUndone || x.stop != nil):
 		m.note("a dead child with steps outlasts its parent", true)
 	case x.isAwaited() || x.place == "dead":
 		m.note("a bound child ends with its parent", true)
@@ -294,9 +284,7 @@ func (m *model) release(parent *modelMessage, number uint64) {
 func (m *model) beginAgain(by *modelCaller, q *modelQueue, x *modelMessage, r *fsmpb.Restart) *fsmpb.Error {
 	content, limit := contentOf(x.content), int(q.settings.MaxMessageBytes)
 	content.Body = r.Body
-	if m.level >= safeRulesLevel {
-		content.Attributes = withMeta(content.Attributes, r.Meta)
-	}
+	content.Attributes = withMeta(content.Attributes, r.Meta)
 	switch {
 	case x.source != "":
 		return &fsmpb.Error{Code: invalidStep}
@@ -329,7 +317,7 @@ func (m *model) beginAgain(by *modelCaller, q *modelQueue, x *modelMessage, r *f
 	m.mayStall(q)
 	m.endRun(q, x)
 	late := x.late
-	x.lostInput = x.lostInput || m.level < repairsLevel || x.hasSends() || contentOf(x.content).Body != r.Body
+	x.lostInput = x.lostInput || x.hasSends() || contentOf(x.content).Body != r.Body
 	x.misfits = false
 	m.forgetTurn(x)
 	for _, e := range unread {
@@ -349,7 +337,6 @@ func (m *model) beginAgain(by *modelCaller, q *modelQueue, x *modelMessage, r *f
 // forgetTurn removes what does not outlast a restart.
 func (m *model) forgetTurn(x *modelMessage) {
 	m.note("a restart releases a child", len(x.ties) > 0)
-	m.adviseDeadChildren(x)
 	for _, number := range slices.Sorted(maps.Keys(x.ties)) {
 		m.release(x, number)
 	}

@@ -186,10 +186,10 @@ func (m *model) expire(q *modelQueue) (work int, more bool) {
 func (m *model) outlive(q *modelQueue, x *modelMessage) {
 	switch {
 	case x.place == "dead" || x.kept || x.isFinished() || x.began:
-	case q.isWorkflow() && x.waitsFor != 0, x.awaitsKey():
+	case x.waitsFor != 0, x.awaitsKey():
 		m.note("a job outlasts its retention while it awaits its key", x.awaitsKey())
 		x.kept = true
-	case q.isWorkflow() && x.place == "leased" && (m.level < 7 || x.counted):
+	case x.place == "leased" && x.counted:
 		x.overdue = true
 	default:
 		m.note("a replacement expires while it waits", x.waitsFor != 0)

@@ -182,7 +182,7 @@ func (m *model) stepTask(c *fsmpb.StepTask) *fsmpb.Result {
 func (m *model) handle(q *modelQueue, x *modelMessage, t *fsmpb.Task) (code string) {
 	c := t.Create
 	switch {
-	case x == nil || !x.hasState(c.Filter), m.level >= versionsLevel && !slices.Contains(q.peek(c.Filter, t.Set), x.number):
+	case x == nil || !x.hasState(c.Filter), !slices.Contains(q.peek(c.Filter, t.Set), x.number):
 		return CodeMessageNotFound
 	case c.Stop != nil && m.resistsStop(q, x):
 		t.Warning, t.Warned = cmp.Or(t.Warning, &fsmpb.Warning{Code: WarnCompensationSpared}), t.Warned+1
@@ -205,7 +205,7 @@ func (m *model) handle(q *modelQueue, x *modelMessage, t *fsmpb.Task) (code stri
 		m.note("a task skips a job with compensations", true)
 		t.Warning, t.Warned = cmp.Or(t.Warning, &fsmpb.Warning{Code: WarnCompensationsHeld}), t.Warned+1
 		return CodeCompensationsHeld
-	case c.Return == nil && q.isEdition2() && !c.Cancel.GetForce() && x.kept && contentOf(x.content).Compensates != nil:
+	case c.Return == nil && !c.Cancel.GetForce() && x.kept && contentOf(x.content).Compensates != nil:
 		m.note(WarnCompensationSpared, true)
 		t.Warning, t.Warned = cmp.Or(t.Warning, &fsmpb.Warning{Code: WarnCompensationSpared}), t.Warned+1
 		return CodeCompensationsHeld
@@ -249,7 +249,7 @@ func (m *model) handle(q *modelQueue, x *modelMessage, t *fsmpb.Task) (code stri
 // extendsWait reports whether a task names a wait with a deadline, and has a later one for it.
 func (m *model) extendsWait(x *modelMessage, c *fsmpb.CreateTask) bool {
 	hasDeadline := !x.isEndless() && x.wait.kind != callEntry
-	return m.level >= versionsLevel && c.Filter.GetWaitName() != "" && hasDeadline &&
+	return c.Filter.GetWaitName() != "" && hasDeadline &&
 		m.now+int64(c.Return.GetDelayS())*1000 > max(m.now, x.atMS)
 }
 
@@ -340,7 +340,7 @@ func (s *speaker) newTask(t *rapid.T, queue string) *fsmpb.CreateTask {
 		if !c.Return.Dead && rarely(t, "redo", 5) {
 			c.Return.Redo = []string{"x"}
 		}
-		c.Return.OnlyFailed = s.model.level >= versionsLevel && rarely(t, "only failures", 4)
+		c.Return.OnlyFailed = rarely(t, "only failures", 4)
 		c.MustMove = rapid.Bool().Draw(t, "must move")
 		if draw(t, "with delay", 0, 3) == 0 {
 			c.Return.DelayS = proto.Uint32(uint32(draw(t, "delay", 0, 10)))

@@ -197,7 +197,7 @@ func (m *model) servedListeners(topic *modelQueue, n *fsmpb.NewMessage, length f
 	})
 	for _, q := range all {
 		limit := int(q.settings.MaxLength)
-		if m.level >= 7 && !q.isTemporary() {
+		if !q.isTemporary() {
 			limit *= 10
 		}
 		hasRoom := length(q) < limit && m.unsendable(q, n) == "" && !m.isAtWorkersLimit(q, n)

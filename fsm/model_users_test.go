@@ -28,10 +28,6 @@ func (m *model) carryOut(c *fsmpb.Command) *fsmpb.Result {
 			return coded(CodeInvalid)
 		}
 		m.level = op.RaiseLevel.Level
-		for _, q := range m.queues {
-			m.note("the level rises for a queue of edition 1 with jobs", !q.isEdition2() && len(q.messages) > 0)
-			m.giveSafeRules(q)
-		}
 		return &fsmpb.Result{}
 	case *fsmpb.Command_PutMember:
 		m.member[op.PutMember.Member.Id] = true
@@ -259,9 +255,6 @@ func (m *model) registerUser(p *fsmpb.Principal, c *fsmpb.RegisterUser) *fsmpb.R
 			return err
 		}
 	}
-	if m.isTooNew(c.Can) {
-		return coded(CodeInvalid)
-	}
 	if m.users[c.Name] != nil {
 		return coded(CodeUserExists)
 	}
@@ -322,8 +315,6 @@ func (m *model) setRights(by *modelCaller, c *fsmpb.SetRights) *fsmpb.Result {
 	}
 	u := m.users[c.Name]
 	switch {
-	case m.isTooNew(c.Can):
-		return coded(CodeInvalid)
 	case u == nil:
 		return coded(CodeUserNotFound)
 	case !isModelAdmin(c.Can) && isModelAdmin(u.Can) && m.admins() == 1:

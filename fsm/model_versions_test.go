@@ -33,7 +33,7 @@ func (x *modelMessage) isFailure() bool {
 
 // see remembers what the version of a peek stands for.
 func (m *model) see(t *rapid.T, x *modelMessage, p *fsmpb.PeekedMessage) {
-	if p.Failed != x.isFailure() || (p.Version != "") != (m.level >= versionsLevel) {
+	if p.Failed != x.isFailure() || p.Version == "" {
 		t.Fatalf("peek returned %v, the model has %+v", p, x)
 	}
 	if m.sights == nil {
@@ -58,7 +58,7 @@ func (m *model) unmetCondition(x *modelMessage, version string, onlyFailed bool)
 
 // addConditions lets an operator's return depend on what the last peek has shown, or on a failure.
 func (m *model) addConditions(t *rapid.T, x *modelMessage, r *fsmpb.MessageReturn) {
-	if m.level >= versionsLevel && rarely(t, "with conditions", 2) {
+	if rarely(t, "with conditions", 2) {
 		r.Receipt.Version, r.OnlyFailed = x.seenVersion, !r.Rerun && rapid.Bool().Draw(t, "only a failure")
 		r.Force = !r.Rerun && rarely(t, "force", 3)
 	}

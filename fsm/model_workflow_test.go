@@ -9,9 +9,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
-// These are the rules for the setting workflow, warnings, tries, and postponed calls.
-
-func (q *modelQueue) isWorkflow() bool { return q != nil && q.settings.Workflow != 0 || q.isEdition2() }
+// These are the rules for resuming jobs, warnings, tries, and postponed calls.
 
 func (q *modelQueue) hasRate() bool {
 	return q.settings.MaxPerSecond+q.settings.MaxPerPeriod+q.settings.MaxPerPeriodPerGroup > 0
@@ -28,7 +26,6 @@ func (x *modelMessage) rank() int32 {
 // warn adds a warning, or names to the one with this code.
 func (m *model) warn(code string, names ...string) {
 	switch i := slices.IndexFunc(m.warnings, func(w *fsmpb.Warning) bool { return w.Code == code }); {
-	case m.level >= 7 && slices.Contains(RetiredWarnings, code):
 	case i < 0:
 		m.warnings = append(m.warnings, &fsmpb.Warning{Code: code, Names: names})
 	default:
@@ -49,20 +46,12 @@ func (m *model) inheritGroup(q *modelQueue, x *modelMessage, to *modelQueue, n *
 	if x.group == "" || n.Group != "" || to == nil || to.settings.Fifo+to.settings.Topic > 0 {
 		return
 	}
-	limitsGroups := func(o *modelQueue) bool {
-		return o != nil && (o.settings.MaxLeasedPerGroup > 0 || o.settings.MaxPerPeriodPerGroup > 0)
-	}
-	if q.isWorkflow() {
-		n.Group = x.group
-	} else if limitsGroups(to) || limitsGroups(m.limiterOf(to)) {
-		m.warn(WarnGroupNotInherited, m.nameOf(to))
-	}
+	n.Group = x.group
 }
 
 // advances notes that a job has saved a step or begins a wait.
 func (m *model) advances(q *modelQueue, x *modelMessage) {
 	m.begins(q, x)
-	m.adviseAbandoned(x)
 	x.progress = x.deliveries
 }
 
@@ -72,7 +61,7 @@ func (m *model) begins(q *modelQueue, x *modelMessage) {
 		q.draining = cmp.Or(q.draining, x)
 	}
 	x.began, x.handled = true, x.source != ""
-	if _, tie := m.tieOf(x); tie != nil && x.source == "" && (tie.bound || x.parent.knows) {
+	if _, tie := m.tieOf(x); tie != nil && x.source == "" {
 		tie.began = true
 	}
 }
@@ -85,7 +74,7 @@ func (x *modelMessage) stopsRunning() {
 // postpone delays a job whose children have no room. Only the first of its runs counts for a rate.
 func (m *model) postpone(q *modelQueue, x *modelMessage, target string) {
 	delay := min(30, uint32(1)<<min(x.postponed, 5))
-	x.began = x.began || q.isWorkflow() && !x.isReplaced()
+	x.began = x.began || !x.isReplaced()
 	x.live.continues = true
 	if r := (&fsmpb.MessageReturn{DelayS: &delay, NotBegun: x.postponed > 0}); q.hasInterrupted(x) {
 		m.endAttempt(q, x, r, true)

@@ -19,10 +19,6 @@ const maxQuietPause = time.Hour
 
 // pauseBy applies the request of a job whose receipt is valid. The latest end wins.
 func (s *state) pauseBy(q *queue, m *message, c *fsmpb.PauseRequest) {
-	if c.Group && m.group == "" && !s.hasLevel(cleanUpLevel) {
-		s.warn(WarnPauseWithoutGroup)
-		return
-	}
 	length := time.Duration(c.Seconds) * time.Second
 	if length > MaxJobPause {
 		s.warn(WarnPauseShortened)

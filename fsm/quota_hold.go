@@ -16,9 +16,6 @@ const (
 	holdShare  = 5
 )
 
-// letsJobsResume is false for a queue whose rate counts every run.
-func (q *queue) letsJobsResume() bool { return q.isWorkflow() || !q.hasRate() }
-
 func (t *quota) isCrowded() bool {
 	return t.isAt(forSends) && 2*t.open.Load() >= 3*t.rec.Load().MaxBytes
 }
@@ -27,7 +24,7 @@ func (t *quota) isCrowded() bool {
 func (q *queue) mayHold(from uint64) bool {
 	steps := q.rec.Steps
 	hasMany := steps.GetWaiting() > 0 && steps.Waiting+steps.Resuming+q.rec.Leased >= from
-	return q.quota.isCrowded() && hasMany && steps.GetChildren() == 0 && q.letsJobsResume()
+	return q.quota.isCrowded() && hasMany && steps.GetChildren() == 0
 }
 
 // waitBegan runs after a job has begun a wait, whose end will add an entry. It takes the other

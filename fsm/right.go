@@ -49,11 +49,6 @@ func areRights(can []*fsmpb.Right, ofKey bool) bool {
 	return len(can) <= MaxRights && !slices.ContainsFunc(can, isWrong)
 }
 
-// acceptsRights is areRights at the level of the cluster.
-func (s *state) acceptsRights(can []*fsmpb.Right, ofKey bool) bool {
-	return areRights(can, ofKey) && (s.hasLevel(AccessLevel) || !IsSelfRegistered(can))
-}
-
 func isAdmin(can []*fsmpb.Right) bool { return Allows(can, fsmpb.Verb_ADMIN, "") }
 
 func isPattern(p string) bool {

@@ -10,7 +10,7 @@ import "github.com/fastqueue/fastqueue/fsm/fsmpb"
 
 // retryBlocker makes the job ready of which the message of a schedule is a duplicate.
 func (s *state) retryBlocker(by *caller, q *queue, sent *fsmpb.SendResult) {
-	if len(sent.Exceptions) == 0 || !q.letsSchedulesRetry() {
+	if len(sent.Exceptions) == 0 {
 		return
 	}
 	m, ok := s.stored(q, sent.Exceptions[0].Duplicate)

@@ -27,9 +27,7 @@ const cancelGraceMS = 15_000
 // awaitQuiet runs before running members of sets are cancelled, so that no message of a set arrives while they still work.
 func (s *state) awaitQuiet(sets ...*set) {
 	for _, t := range sets {
-		if s.hasLevel(keysLevel) {
-			t.rec.QuietMs = s.now + cancelGraceMS
-		}
+		t.rec.QuietMs = s.now + cancelGraceMS
 	}
 }
 

@@ -36,7 +36,7 @@ func (s *state) joinAsGuest(q *queue, m *message, sets []*set) string {
 	all := s.setsOf(m)
 	before := len(all)
 	for _, t := range sets {
-		if t == nil || slices.Contains(all, t) || !s.hasLevel(keysLevel) {
+		if t == nil || slices.Contains(all, t) {
 			continue
 		}
 		all = append(all, t)

@@ -24,7 +24,7 @@ func (s *state) setToJoin(by *caller, name string, parent *message) (*set, *fsmp
 	t, err := s.setFor(by, name)
 	followsMember := t != nil && parent != nil && parent.set == t.rec.Id
 	switch {
-	case parent != nil && t == nil && s.hasLevel(keysLevel) && !s.hasLostSet(parent):
+	case parent != nil && t == nil && !s.hasLostSet(parent):
 		return nil, err
 	case parent != nil && (t == nil || hasExpired(t.rec)), followsMember && t.rec.EndedMs != 0:
 		return nil, nil

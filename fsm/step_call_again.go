@@ -103,10 +103,7 @@ func (s *state) checkFailedItems(c *call, earlier *fsmpb.Step) (all []failedItem
 		}
 		f := s.examine(c, earlier, one)
 		if f.lostSteps && !earlier.Redo {
-			if c.from.isWorkflow() {
-				return nil, &fsmpb.Error{Code: CodeChildLost, Queue: c.Name, Count: uint64(one.outcome.Index)}
-			}
-			s.warn(WarnChildBeginsAgain, c.Name)
+			return nil, &fsmpb.Error{Code: CodeChildLost, Queue: c.Name, Count: uint64(one.outcome.Index)}
 		}
 		if f.continues == nil && f.in != c.to {
 			growth++
@@ -131,12 +128,12 @@ func (s *state) callAgain(c *call, position uint16, earlier *fsmpb.Step) *fsmpb.
 	order, open, revived := matchItems(earlier.Hashes, hashes), 0, 0
 	for _, f := range failed {
 		i := int(f.outcome.Index)
-		link := &fsmpb.Link{Queue: c.to.rec.Id, Position: uint32(f.position) + 1, Bound: c.from.isWorkflow()}
+		link := &fsmpb.Link{Queue: c.to.rec.Id, Position: uint32(f.position) + 1, Bound: true}
 		switch n := c.Children[order[i]]; {
 		case f.continues == nil:
 			e.Children[i] = s.nextNumber
 			a := s.admitChild(c, i, n)
-			a.claimed = s.hasLevel(claimsLevel) && f.mustNotClaim()
+			a.claimed = f.mustNotClaim()
 			s.push(c.by.id, c.to, n, a)
 			if f.in != nil {
 				s.discardChild(f.in, &f.child)
@@ -167,7 +164,7 @@ func (s *state) callAgain(c *call, position uint16, earlier *fsmpb.Step) *fsmpb.
 	s.stamp(c.from, c.parent, e)
 	s.overwriteStep(c.from, c.parent, position, e)
 	c.parent.cause = 0
-	c.await(open)
+	c.await(s, open)
 	return nil
 }
 

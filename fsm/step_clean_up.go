@@ -11,7 +11,7 @@ import (
 
 // These texts are stored with the job, so they must be the same in every version.
 const (
-	stopSwallowedError = WarnStopSwallowed + `: the job has got its stop at "%s", but keeps repeating that wait. ` +
+	stopSwallowedError = `stop_swallowed: the job has got its stop at "%s", but keeps repeating that wait. ` +
 		"Let the stop leave the loop, and retry the job. If the loop must go on after a stop, turn off stoppable for the wait"
 	givenUpError = "given_up: the parent has stopped waiting for this child, which had saved steps and has failed again " +
 		"before it could clean up. "
@@ -23,7 +23,7 @@ const (
 // So a refund and the release of a seat both happen, but one failed page does not make a loop over
 // 100 pages unstoppable.
 func (s *state) isCleanUpCall(q *queue, m *message, w *fsmpb.Wait) bool {
-	if !s.hasLevel(cleanUpLevel) || w.Kind != fsmpb.StepKind_CALL || w.Rollback != nil || m.isUnsettled() {
+	if w.Kind != fsmpb.StepKind_CALL || w.Rollback != nil || m.isUnsettled() {
 		return false
 	}
 	hasCalled, hasFailed := false, false
@@ -73,7 +73,7 @@ func (s *state) failSwallowedStop(q *queue, m *message, w *fsmpb.Wait) {
 // compensation. If its parent gives it up, it gets its stop and one more run. If that run fails, the
 // child is dead instead of cancelled, so the parent's timeout still holds.
 func (s *state) needsCleanUp(q *queue, m *message) bool {
-	if !s.hasLevel(cleanUpLevel) || !m.began || m.child != openChild {
+	if !m.began || m.child != openChild {
 		return false
 	}
 	parent := s.content(q, m.number).Parent
@@ -87,5 +87,5 @@ func (s *state) staysDead(q *queue, m *message, hasRolledBack bool) bool {
 	if s.awaitsRetry(q, m) {
 		return true
 	}
-	return s.hasLevel(cleanUpLevel) && m.began && !m.isSaga() && (!hasRolledBack || m.stop != noStop)
+	return m.began && !m.isSaga() && (!hasRolledBack || m.stop != noStop)
 }

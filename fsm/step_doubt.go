@@ -18,7 +18,7 @@ const jobCommittedError = `job_committed: the job %s in %s has committed, althou
 
 // commit ends the saga of a job whose commit has succeeded.
 func (s *state) commit(q *queue, m *message) {
-	if m.compensations > 0 && s.hasLevel(cleanUpLevel) {
+	if m.compensations > 0 {
 		for _, c := range s.heldJobs(q, m) {
 			if c.canBeSent() && s.isInDoubt(q, m, c.entry.Name) {
 				s.storeDead(q, m, c)

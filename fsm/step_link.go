@@ -125,9 +125,8 @@ func (s *state) rootOf(q *queue, m *message) (*queue, *message) {
 func (s *state) parentChanges(m *message, c *change) {
 	switch {
 	case c.ends():
-		s.adviseDeadChildren(m)
 		s.removeFromList(s.parentsIn(c.from), m.number)
-		s.endFamily(m.number, &fsmpb.Family{RolledBack: m.phase == sagaRolledBack && s.hasLevel(cleanUpLevel)})
+		s.endFamily(m.number, &fsmpb.Family{RolledBack: m.phase == sagaRolledBack})
 		m.links = 0
 	case c.moves():
 		s.removeFromList(s.parentsIn(c.from), m.number)
@@ -195,7 +194,7 @@ func (s *state) awaitsRetry(q *queue, m *message) bool {
 	if m.state != dead || m.stop != stopRecorded || m.isSaga() || m.source != "" {
 		return false
 	}
-	return s.queues[s.content(q, m.number).Parent.GetQueue()].keepsFailedCleanUps()
+	return s.hasQueueOfJobs(s.content(q, m.number).Parent.GetQueue())
 }
 
 // discardChild ends a child that its parent no longer needs.

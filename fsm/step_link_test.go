@@ -26,9 +26,7 @@ func (d *driver) callChildren(received *fsmpb.Result) {
 func endParents(tb testing.TB, how string, parents int) (slowest time.Duration) {
 	d := newDriver(tb, tb.TempDir())
 	defer d.close()
-	create := createQueue("q")
-	create.GetCreateQueue().Settings.Workflow = 1
-	received := d.apply(create, createQueue("parts"), send("q", parents), receive("q", parents))[3]
+	received := d.apply(createQueue("q"), createQueue("parts"), send("q", parents), receive("q", parents))[3]
 	d.callChildren(received)
 	commands := []*fsmpb.Command{deleteReceived("q", received)}
 	for _, r := range commands[0].GetDeleteMessage().Receipts {
@@ -119,9 +117,7 @@ func TestAnEntryWithdrawsALimitedNumberOfCommits(t *testing.T) {
 			d := newDriver(t, t.TempDir())
 			defer d.close()
 			for _, name := range []string{"top", "q", "parts"} {
-				create := createQueue(name)
-				create.GetCreateQueue().Settings.Edition = 2
-				d.apply(create)
+				d.apply(createQueue(name))
 			}
 			call := func(from string, r *fsmpb.MessageReturn, to string, count int) {
 				r.Wait.Kind, r.Wait.Name, r.Wait.Queue, r.Wait.Stoppable = fsmpb.StepKind_CALL, "all", to, true

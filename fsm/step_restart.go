@@ -39,11 +39,9 @@ func (s *state) restartJob(by *caller, q *queue, m *message, r *fsmpb.Restart) *
 	}
 	stored := s.content(q, m.number)
 	content := contentOf(stored.Content)
-	keepsInput := s.hasLevel(repairsLevel) && m.hasWholeInput() && content.Body == r.Body
+	keepsInput := m.hasWholeInput() && content.Body == r.Body
 	content.Body = r.Body
-	if s.hasLevel(safeRulesLevel) {
-		content.Attributes = withMeta(content.Attributes, r.Meta)
-	}
+	content.Attributes = withMeta(content.Attributes, r.Meta)
 	stored.Content = s.encode(content)
 	if err := tooLong(stored.Content, q.rec.Settings.GetMaxMessageBytes()); err != nil {
 		return err
@@ -92,7 +90,6 @@ func (s *state) restartJob(by *caller, q *queue, m *message, r *fsmpb.Restart) *
 // clearTurn deletes what a job has collected since its send or its last restart.
 func (s *state) clearTurn(q *queue, m *message) {
 	if m.links > 0 {
-		s.adviseDeadChildren(m)
 		for _, child := range s.linkedChildren(m.number, 0, int(m.links)) {
 			s.release(s.removeLink(q, m, child), child, false)
 		}

@@ -8,7 +8,7 @@ import "github.com/fastqueue/fastqueue/fsm/fsmpb"
 
 // fatalSignal returns the signal of which a job has died, or nil.
 func (s *state) fatalSignal(q *queue, m *message) *fsmpb.Step {
-	if m.cause == 0 || !s.hasLevel(cleanUpLevel) {
+	if m.cause == 0 {
 		return nil
 	}
 	if e := s.step(q, m, m.cause-1); e.Kind == fsmpb.StepKind_SIGNAL {

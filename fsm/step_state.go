@@ -13,7 +13,7 @@ type workflow struct {
 	resumes bool // its wait has ended, so no rate applies (see workflow.go). Never changes while it is ready
 	overdue bool // its retention has ended during its lease
 	handled bool // it has saved or tried a step, or has waited, in this dead-letter queue
-	binds   bool // the children of its latest call end with it
+	binds   bool // see unreadFieldsLevel
 
 	shielded bool // it works for a saga (see interruption.go)
 
@@ -42,7 +42,7 @@ type workflow struct {
 type cleanUp struct {
 	saga
 	readSignals uint16 // its oldest signals, among which it has read all sends (see if_exists_unread.go)
-	abandonedIn string // the call whose timeout has cancelled a child with steps (see step_advice.go)
+	abandonedIn string // see unreadFieldsLevel
 }
 
 // control is the part of a workflow for restarts, keys and dead letters.

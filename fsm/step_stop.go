@@ -80,7 +80,7 @@ func (s *state) prepareStop(q *queue, m *message, c *fsmpb.SignalMessage) *fsmpb
 		if err := s.forceStop(q, m); err != nil {
 			return err
 		}
-	} else if s.resistsStop(q, m) {
+	} else if s.isSpared(q, m) {
 		return reject(CodeIsCompensation)
 	}
 	s.withdrawCommit(q, m)
@@ -104,8 +104,7 @@ func (s *state) stopJob(q *queue, m *message, text string) {
 	}
 	s.withdrawCommit(q, m)
 	m.requestStop(text)
-	reachesHandler := m.state != dead && (!isFirst || q.defersStopsAfterDecline())
-	m.catchesStop = m.catchesStop && reachesHandler
+	m.catchesStop = m.catchesStop && m.state != dead
 	switch {
 	case s.rollBackIfDue(q, m):
 	case m.endsAtOnce(q):

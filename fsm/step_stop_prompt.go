@@ -7,7 +7,7 @@ package fsm
 // so that they get no retries. The compensation of the call undoes whatever they have done. A job
 // that gets no retry itself passes that on, because its parent waits for the whole family.
 func (s *state) endsChildren(q *queue, m *message) bool {
-	if !m.takesStop() || !q.stopsPromptly() {
+	if !m.takesStop() {
 		return false
 	}
 	return m.mustEnd || m.mustRollBack() && s.hasOptions(q, m, m.waitName)
@@ -18,7 +18,7 @@ func (s *state) endsChildren(q *queue, m *message) bool {
 // The children of a repeated call look new, but their predecessors have run.
 func (s *state) withdrawCommit(q *queue, m *message) {
 	isUntouched := m.waitsOn == onChildren && m.open == m.items && m.links >= m.open
-	if !isUntouched || !m.stoppable || !m.commitsWith(m.waitName) || !q.stopsPromptly() {
+	if !isUntouched || !m.stoppable || !m.commitsWith(m.waitName) {
 		return
 	}
 	call := s.stepNamed(q, m, m.waitName)

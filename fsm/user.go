@@ -28,7 +28,7 @@ func (s *state) applyRegisterUser(p *fsmpb.Principal, c *fsmpb.RegisterUser) *fs
 			return &fsmpb.Result{Error: err}
 		}
 	}
-	if !s.acceptsRights(c.Can, false) {
+	if !areRights(c.Can, false) {
 		return rejected(CodeInvalid)
 	}
 	if s.users[c.Name] != nil {
@@ -78,7 +78,7 @@ func (s *state) setPassword(u *fsmpb.User, hash string) {
 func (s *state) applySetRights(c *fsmpb.SetRights) *fsmpb.Result {
 	u := s.users[c.Name]
 	switch {
-	case !s.acceptsRights(c.Can, false):
+	case !areRights(c.Can, false):
 		return rejected(CodeInvalid)
 	case u == nil:
 		return &fsmpb.Result{Error: userNotFound()}

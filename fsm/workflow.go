@@ -2,20 +2,13 @@ package fsm
 
 import "github.com/fastqueue/fastqueue/fsm/fsmpb"
 
-// All runs of a job, and its children, are one job. Below safeRulesLevel, a queue without the setting
-// workflow treats each run as a job. Each caller of isWorkflow is one of these differences.
-
-func (q *queue) isWorkflow() bool { return q != nil && IsWorkflow(q.rec.Settings) }
+// All runs of a job, and its children, are one job.
 
 // inheritGroup gives a child or a follow-up job the group of its sender. In a FIFO queue, a group
 // also means an order, and the subscribers of a topic have groups of their own.
-func (s *state) inheritGroup(q *queue, sender *message, to *queue, n *fsmpb.NewMessage) {
-	switch {
-	case sender.group == "" || n == nil || n.Group != "" || to == nil || to.isFIFO() || to.isTopic():
-	case q.isWorkflow():
+func inheritGroup(sender *message, to *queue, n *fsmpb.NewMessage) {
+	if n != nil && n.Group == "" && to != nil && !to.isFIFO() && !to.isTopic() {
 		n.Group = sender.group
-	case to.limitsGroups(), to.isMember() && to.limiter.q.limitsGroups():
-		s.warn(WarnGroupNotInherited, to.rec.Name)
 	}
 }
 
@@ -47,7 +40,7 @@ func (q *queue) hasRate() bool {
 
 // resumesFirst reports whether the end of a wait exempts a job from the rates and from a hold.
 func (q *queue) resumesFirst() bool {
-	return q.letsJobsResume() && (q.hasRate() || q.quota != nil && q.quota.wasReached)
+	return q.hasRate() || q.quota != nil && q.quota.wasReached
 }
 
 // canResume reports whether the next delivery of a queue is a job that resumes.

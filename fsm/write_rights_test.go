@@ -127,7 +127,7 @@ var writes = []write{
 		refundHeld + "!return pay r1 dead=yes roll-back=true; show other", hasOneJob},
 	{"rollback by a bulk stop", "manage:pay",
 		refundHeld + "return pay r1; !task stop pay before-commit=true; step t1; show other", hasOneJob},
-	{"stop that withdraws a commit", "send:pay", "update-queue pay edition=2;" + jobSent + "receive pay rollbacks=true;" +
+	{"stop that withdraws a commit", "send:pay", jobSent + "receive pay rollbacks=true;" +
 		"call pay r1 ship to=other children=1 commit=true stoppable=true; !stop pay name:k why; show other", hasNoJob},
 	{"forced stop", "manage:pay", refundHeld + "try pay r1 ship commit=true; return pay r1 dead=yes;" +
 		"!stop pay name:k why force=true; show other", hasOneJob},

@@ -38,7 +38,7 @@ func TestDeleteOfAKeyRejectsParameters(t *testing.T) {
 	a.as(key, func() { a.must("GET", "/v1/queues", "") })
 }
 
-// storeOwnedKey proposes the command with which the previous release creates a key that a user owns.
+// storeOwnedKey proposes the command with which earlier releases have created a key that a user owns.
 func (a *api) storeOwnedKey(owner, name string) (id, key string) {
 	a.t.Helper()
 	n := a.server.node.(*stateNode)
@@ -55,13 +55,12 @@ func (a *api) storeOwnedKey(owner, name string) (id, key string) {
 }
 
 func TestStoredKeyWithAnOwnerKeepsWorking(t *testing.T) {
-	a := newStateAPIAt(t, Config{}, fsm.MinLevel)
+	a := newStateAPI(t)
 	a.server.registration = RegistrationClosed
 	other, _ := a.createKey("other")
 	bob := a.user("bob", "look q")
 	id, key := a.storeOwnedKey("bob", "own")
 	spare, _ := a.storeOwnedKey("bob", "spare")
-	a.raiseLevel()
 
 	a.as(bob, func() {
 		a.expect("DELETE", keysPath+"/"+spare, "", 204, "")

@@ -64,7 +64,3 @@ func TestScriptsEndNoConsoleLogin(t *testing.T) {
 	a.as(first, func() { a.expectError(a.do("GET", "/v1/queues", ""), 401, fsm.CodeUnauthenticated) })
 	v.open("/console", "", 200, "Log out")
 }
-
-func TestConsoleLoginWorksDuringAnUpgrade(t *testing.T) {
-	newUpgradingAPI(t).browserOfAda("admin").open("/console/access?by=admin", "", 200, "created the queue")
-}

@@ -69,12 +69,6 @@ func TestConsoleFindsACeleryTask(t *testing.T) {
 	a.openPage("/search?q=id=" + id).says("Job 1 in q")
 }
 
-func TestConsoleSearchesDuringAnUpgrade(t *testing.T) {
-	a := newUpgradingAPI(t)
-	a.sendTo("q", `,"MessageGroupId":"c17"`)
-	a.openPage("/search?q=group:c17").says("1 job of c17")
-}
-
 func TestConsoleErasesAGroup(t *testing.T) {
 	a := newCustomerAPI(t)
 	for _, group := range []string{"c17", "c18"} {

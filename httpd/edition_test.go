@@ -4,30 +4,16 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/fastqueue/fastqueue/fsm"
 )
 
 const technicalDeath = `"Dead":true,"RollBack":true,"Technical":true,"Error":"down","FailedStep":"pack"`
 
-// newCheckoutIn returns a checkout whose queue has an edition. Edition 1 exists only during an upgrade.
-func newCheckoutIn(t *testing.T, edition int) *checkout {
-	t.Helper()
-	if edition == 2 {
-		return newCheckout(t)
-	}
-	a := newUpgradingAPI(t)
-	a.must("PATCH", "/v1/queues/q", `{"workflow":true}`)
-	return startCheckout(a)
-}
-
-// Programs of the previous release send these settings, and compare what they read.
-func TestEveryQueueHasEdition2AfterTheUpgrade(t *testing.T) {
-	a := newStateAPIAt(t, Config{}, fsm.MinLevel)
+// Programs and exports of the previous release can name these settings.
+func TestEveryQueueHasEdition2(t *testing.T) {
+	a := newStateAPI(t)
 	a.must("POST", "/v1/queues", `{"name":"old"}`)
-	a.shows(a.do("GET", "/v1/queues/old", ""), `{"edition":1,"workflow":false}`)
-	a.raiseLevel()
 	a.shows(a.do("GET", "/v1/queues/old", ""), `{"edition":2}`)
 	for _, r := range []reply{
 		a.must("PATCH", "/v1/queues/old", `{"edition":1,"workflow":true}`),
@@ -40,35 +26,19 @@ func TestEveryQueueHasEdition2AfterTheUpgrade(t *testing.T) {
 	}
 }
 
-func TestRulesThatAnUnfinishedUpgradeLacksSaySo(t *testing.T) {
-	const advice = "inish the upgrade of the cluster"
-	c := startCheckout(newUpgradingAPI(t))
-	c.rejectsWith(c.try(chargeTry), 400, "invalid_step", advice)
-	c.shows(c.saveStep(c.receipt, `"Name":"first"`), `{}`)
-	c.rejectsWith(c.action("q", "SendMessage", "%s", unique("2", "replace")), 409, fsm.CodeKeyTaken, advice)
-
-	c.must("POST", "/v1/queues", `{"name":"brief","retention":60}`)
-	_, receipt := c.startJob("brief", "")
-	c.node.advance(time.Minute)
-	late := c.action("brief", "ChangeMessageVisibility", `"ReceiptHandle":%q,"VisibilityTimeout":9,"Step":{"Name":"a"}`, receipt)
-	c.rejectsWith(late, 404, fsm.CodeMessageNotFound, advice)
-}
-
 func TestDeliveryShowsTheEdition(t *testing.T) {
-	for _, edition := range []int{1, 2} {
-		c := newCheckoutIn(t, edition)
-		c.returnAs("ready", `"DelaySeconds":0`)
-		c.shows(c.receive(), fmt.Sprintf(`{"Workflow":true,"Rollbacks":true,"Edition":%d}`, edition))
-		c.returnAs("ready", `"DelaySeconds":0`)
-		c.features = rollbackFeatures
-		c.shows(c.receive(), `{"Rollbacks":true,"Edition":null}`)
-		c.returnAs("ready", `"DelaySeconds":0`)
-		c.shows(c.receiveCounting(), `{"Workflow":true,"Edition":null}`)
-	}
+	c := newCheckout(t)
+	c.returnAs("ready", `"DelaySeconds":0`)
+	c.shows(c.receive(), `{"Workflow":true,"Rollbacks":true,"Edition":2}`)
+	c.returnAs("ready", `"DelaySeconds":0`)
+	c.features = rollbackFeatures
+	c.shows(c.receive(), `{"Rollbacks":true,"Edition":null}`)
+	c.returnAs("ready", `"DelaySeconds":0`)
+	c.shows(c.receiveCounting(), `{"Workflow":true,"Edition":null}`)
 }
 
 func TestUnknownEditionChangesNothing(t *testing.T) {
-	c := newCheckoutIn(t, 2)
+	c := newCheckout(t)
 	c.undocumented = true // the values are invalid
 	for _, edition := range []string{"0", "3", "1.5", "true", `"two"`} {
 		fields := `"max_length":7,"edition":` + edition
@@ -82,17 +52,15 @@ func TestUnknownEditionChangesNothing(t *testing.T) {
 	c.shows(c.do("GET", "/v1/queues/q", ""), `{"edition":2,"workflow":false}`)
 }
 
-func TestTechnicalFailureHoldsTheJobOnlyInEdition2(t *testing.T) {
+func TestTechnicalFailureHoldsTheJob(t *testing.T) {
 	for _, test := range []struct {
-		edition       int
 		fields, state string
 		refunds       int
 	}{
-		{2, technicalDeath, "dead", 0},
-		{2, strings.Replace(technicalDeath, `"Technical":true,`, "", 1), "cancelled", 1},
-		{1, technicalDeath, "cancelled", 1},
+		{technicalDeath, "dead", 0},
+		{strings.Replace(technicalDeath, `"Technical":true,`, "", 1), "cancelled", 1},
 	} {
-		c := newCheckoutIn(t, test.edition)
+		c := newCheckout(t)
 		c.charge()
 		c.shows(c.saveStep(c.receipt, `"Name":"pack","Error":"down","Technical":true`), `{}`)
 		c.returnAs(test.state, test.fields)
@@ -101,7 +69,7 @@ func TestTechnicalFailureHoldsTheJobOnlyInEdition2(t *testing.T) {
 }
 
 func TestRecordOfAChildShowsATechnicalFailure(t *testing.T) {
-	c := newCheckoutIn(t, 2)
+	c := newCheckout(t)
 	c.must("POST", "/v1/queues", `{"name":"parcels","max_attempts":1}`)
 	const child = `{"MessageBody":"x"}`
 	c.returnAs("delayed", `"Wait":{`+callOf("parcels", child+","+child+","+child)+`}`)
@@ -115,7 +83,7 @@ func TestRecordOfAChildShowsATechnicalFailure(t *testing.T) {
 }
 
 func TestMisplacedTechnicalMarkChangesNothing(t *testing.T) {
-	c := newCheckoutIn(t, 2)
+	c := newCheckout(t)
 	const mark = `"Technical":true`
 	c.rejectsWith(c.saveStep(c.receipt, `"Name":"a",`+mark), 400, "invalid", "Technical must be given only with Error")
 	for _, r := range []reply{
@@ -130,7 +98,7 @@ func TestMisplacedTechnicalMarkChangesNothing(t *testing.T) {
 
 func TestCompensationShowsWhatItUndoes(t *testing.T) {
 	for value, saved := range map[string]string{`"4711"`: `"Value":"4711"`, `null`: `"Error":"timeout"`} {
-		c := newCheckoutIn(t, 2)
+		c := newCheckout(t)
 		c.shows(c.try(chargeTry), `{}`)
 		c.shows(c.saveStep(c.receipt, `"Name":"charge",`+saved), `{}`)
 		c.returnAs("cancelled", `"Dead":true,"RollBack":true,"Error":"sold out"`)
@@ -143,18 +111,8 @@ func TestCompensationShowsWhatItUndoes(t *testing.T) {
 	}
 }
 
-func TestCompensationOfEdition1HasNoValueAndNoReason(t *testing.T) {
-	c := newCheckoutIn(t, 1)
-	c.charge()
-	c.returnAs("cancelled", `"Dead":true,"RollBack":true,"Error":"sold out"`)
-
-	const want = `"Compensates":{"Queue":"q","Step":"charge","Reason":"","Value":null,"Values":null}`
-	c.showsJob(c.peekJob("refunds", fsm.MessageID(2)), want)
-	c.showsJob(c.action("refunds", "ReceiveMessage", `"Worker":"w"`), want)
-}
-
 func TestCompensationOfACallShowsEachChild(t *testing.T) {
-	c := newCheckoutIn(t, 2)
+	c := newCheckout(t)
 	c.must("POST", "/v1/queues", `{"name":"parcels"}`)
 	c.returnAs("delayed", `"Wait":{`+callOf("parcels", `{"MessageBody":"a"},{"MessageBody":"b"}`)+`,`+refundOption+`}`)
 	nextChild := func() string { return handle(t, c.action("parcels", "ReceiveMessage", `"Worker":"w"`)) }

@@ -87,9 +87,6 @@ func (s *Server) erase(ctx context.Context, r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !s.node.HasLevel(fsm.SearchLevel) {
-		return nil, &fsm.Error{Code: fsm.CodeUpgradeUnfinished}
-	}
 	if err := s.beginPoll(r); err != nil {
 		return nil, err
 	}

@@ -244,6 +244,4 @@ func TestErasureRejectsBadInput(t *testing.T) {
 		a.rejectsWith(a.do("POST", "/v1/erasures", body), 400, fsm.CodeInvalid, detail)
 	}
 	a.shows(a.do("GET", "/v1/jobs?group=c17&count=true", ""), `{"counts":{"other":{"ready":1}}}`)
-	old := newUpgradingAPI(t)
-	old.expectError(old.do("POST", "/v1/erasures", `{"group":"c17"}`), 409, fsm.CodeUpgradeUnfinished)
 }

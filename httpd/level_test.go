@@ -38,15 +38,6 @@ func newUpgradingAPI(t *testing.T) *api {
 	return a
 }
 
-// raiseLevel finishes the upgrade of a stateNode.
-func (a *api) raiseLevel() {
-	a.t.Helper()
-	raise := &fsmpb.Command{Op: &fsmpb.Command_RaiseLevel{RaiseLevel: &fsmpb.RaiseLevel{Level: fsm.MaxLevel}}}
-	if _, err := a.server.node.(*stateNode).Propose(a.t.Context(), raise); err != nil {
-		a.t.Fatal(err)
-	}
-}
-
 // askingNode counts how often a server asks the leader for the level.
 type askingNode struct {
 	*stateNode

@@ -43,9 +43,6 @@ func (s *Server) peekMessage(_ context.Context, r *request) (any, error) {
 
 // peek runs a query for messages.
 func (s *Server) peek(ctx context.Context, by *auth.Caller, query *fsmpb.Query) (*fsmpb.PeekResult, error) {
-	if query.GetPeekMessages().OutputAfter != nil && !s.node.HasLevel(fsm.OutputLevel) { // an older leader would ignore the field
-		return nil, &fsm.Error{Code: fsm.CodeUpgradeUnfinished}
-	}
 	result, err := readWaiting(ctx, by, query)
 	if e, ok := errors.AsType[*fsm.Error](err); ok && e.Code == fsm.CodeMessageNotFound && query.WaitMs > 0 {
 		e.Code = apierror.CodeNoJobToWaitFor

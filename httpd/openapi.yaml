@@ -4693,7 +4693,7 @@ components:
         Body: {type: string}
         Attributes: {$ref: '#/components/schemas/MessageAttributes'}
         State: {type: string, enum: [ready, delayed, leased, dead, done, cancelled, expired]}
-        Version: {type: string, description: 'An opaque text for `IfVersion`. It is missing during an upgrade from 0.7, and for a job that has died into another queue.'}
+        Version: {type: string, description: 'An opaque text for `IfVersion`. It is missing for a job that has died into another queue.'}
         Since: {type: string, format: date-time, description: When the message entered its state.}
         Until: {type: string, format: date-time, description: 'When the lease or the delay expires, or a finished job is deleted.'}
         Worker: {type: string, description: 'The worker that holds the lease or has finished the job, if it has given its name.'}

@@ -88,11 +88,3 @@ func TestOutputIsValidated(t *testing.T) {
 	a.shows(a.action("q", "DeleteMessage", `"ReceiptHandle":%q,"Output":{"Offset":0,"Text":"\ud83d"},"Send":[{"Queue":"q","MessageBody":"x"}]`, h), `{}`)
 	a.showsJob(a.readOutput("q", id, 0), `"Output":[{"Text":"\ufffd","End":3}],"OutputEnded":true`)
 }
-
-func TestOutputNeedsItsLevel(t *testing.T) {
-	t.Parallel()
-	a := newUpgradingAPI(t)
-	id, h := a.startJob("q", kept)
-	a.expectError(a.writeOutput("q", h, 0, "x"), 409, fsm.CodeUpgradeUnfinished)
-	a.expectError(a.readOutput("q", id, 0), 409, fsm.CodeUpgradeUnfinished)
-}

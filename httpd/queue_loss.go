@@ -9,12 +9,8 @@ import (
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 )
 
-// countLosses asks what a retention would delete, or a purge if retentionS is 0. During an upgrade,
-// the leader may not know the query, so the result is nil.
+// countLosses asks what a retention would delete, or a purge if retentionS is 0.
 func (s *Server) countLosses(ctx context.Context, r *request, retentionS uint32) (*fsmpb.Losses, error) {
-	if !s.node.HasLevel(fsm.LossLevel) {
-		return nil, nil
-	}
 	count := &fsmpb.CountLosses{Queue: r.queue, RetentionS: retentionS, NowMs: s.node.Now().UnixMilli()}
 	result, err := r.caller.Read(ctx, &fsmpb.Query{Op: &fsmpb.Query_CountLosses{CountLosses: count}})
 	if fsm.HasCode(err, fsm.CodeForbidden) { // the command fails too, and only a command enters the audit trail
@@ -33,7 +29,7 @@ func (s *Server) checkUpdate(ctx context.Context, r *request, u *fsmpb.UpdateQue
 		}
 		count = losses.GetCount()
 	}
-	if u.OnDead != nil && *u.OnDead == "" && s.node.HasLevel(fsm.LossLevel) {
+	if u.OnDead != nil && *u.OnDead == "" {
 		result, err := r.caller.Read(ctx, &fsmpb.Query{Op: &fsmpb.Query_GetQueue{GetQueue: &fsmpb.GetQueue{Name: r.queue}}})
 		if err != nil && !fsm.HasCode(err, fsm.CodeForbidden) {
 			return err

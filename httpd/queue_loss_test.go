@@ -51,11 +51,3 @@ func TestOnceKeysNeedForce(t *testing.T) {
 		a.must("DELETE", "/v1/queues/q/if-unused", "")
 	}
 }
-
-func TestPurgeAndRetentionWorkDuringAnUpgrade(t *testing.T) {
-	a := newUpgradingAPI(t)
-	a.must("POST", "/v1/queues", `{"name":"old"}`)
-	a.sendTo("old", `,"MessageDeduplicationId":"k","IfExists":"once"`)
-	a.must("PATCH", "/v1/queues/old", `{"retention":60,"delete_up_to":1}`)
-	a.shows(a.do("POST", "/v1/queues/old/purge", ""), `{"message_count":0}`)
-}

@@ -315,15 +315,12 @@ func (s *Server) runSchedule(ctx context.Context, r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	fire := &fsmpb.FireSchedule{Name: name}
-	if s.node.HasLevel(fsm.PlannedLevel) {
-		schedule, err := readSchedule(ctx, r.caller.Read, name)
-		if err != nil {
-			return nil, err
-		}
-		zone, _ := cron.Zone(schedule.TimeZone) // nil if this node does not know it
-		fire.Planned = s.node.Now().In(cmp.Or(zone, time.UTC)).Format(time.RFC3339)
+	schedule, err := readSchedule(ctx, r.caller.Read, name)
+	if err != nil {
+		return nil, err
 	}
+	zone, _ := cron.Zone(schedule.TimeZone) // nil if this node does not know it
+	fire := &fsmpb.FireSchedule{Name: name, Planned: s.node.Now().In(cmp.Or(zone, time.UTC)).Format(time.RFC3339)}
 	result, err := r.caller.Propose(ctx, &fsmpb.Command{Op: &fsmpb.Command_FireSchedule{FireSchedule: fire}})
 	if err != nil {
 		return nil, err

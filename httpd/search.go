@@ -2,8 +2,6 @@ package httpd
 
 import (
 	"context"
-	"errors"
-	"slices"
 
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
@@ -85,9 +83,6 @@ func (s *Server) searchJobs(r *request) (any, error) {
 	}
 	defer s.polls.Release(r.caller.ID, 1)
 	result, err := readWaiting(r.ctx, &r.caller, &fsmpb.Query{Op: &fsmpb.Query_SearchJobs{SearchJobs: search}})
-	if e, ok := errors.AsType[*fsm.Error](err); ok && e.Code == fsm.CodeForbidden && slices.Contains(e.Names, "admin") {
-		err = &fsm.Error{Code: fsm.CodeUpgradeUnfinished} // an older leader takes an unknown query for one of admins
-	}
 	if err != nil {
 		return nil, err
 	}

@@ -1,7 +1,6 @@
 package httpd
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"net/url"
@@ -10,7 +9,6 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/fsm"
-	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
 
@@ -134,30 +132,6 @@ func TestSearchRejectsBadInput(t *testing.T) {
 		"group=a&" + filterOf(`{"MessageGroupId":"b"}`): "group must not", "key=k&" + filterOf(`{"State":"dead"}`): "not a parameter",
 	} {
 		a.rejectsWith(a.do("GET", "/v1/jobs?"+query, ""), 400, fsm.CodeInvalid, detail)
-	}
-}
-
-// olderLeader does not know searches. It sees a query without an operation.
-type olderLeader struct{ upgradingNode }
-
-func (n olderLeader) Read(ctx context.Context, q *fsmpb.Query) (*fsmpb.QueryResult, error) {
-	if q.GetSearchJobs() != nil {
-		q = &fsmpb.Query{Principal: q.Principal}
-	}
-	return n.upgradingNode.Read(ctx, q)
-}
-
-func TestSearchNeedsOnlyAnUpgradedLeader(t *testing.T) {
-	t.Parallel()
-	a := newUpgradingAPI(t)
-	a.sendBody("q", "x", `,"MessageGroupId":"c17"`)
-	a.finds("group=c17", "q x ready")
-	node := a.server.node.(upgradingNode)
-	a.use(node.stateNode)
-	receiver := a.keyWith("receive q")
-	a.use(olderLeader{node})
-	for _, credential := range []string{a.token, receiver} {
-		a.as(credential, func() { a.expectError(a.do("GET", "/v1/jobs?group=c17", ""), 409, fsm.CodeUpgradeUnfinished) })
 	}
 }
 

@@ -72,11 +72,6 @@ func TestSyncCannotAdoptASelfRegisteredQueue(t *testing.T) {
 	a.wantIn("PATCH", "/v1/queues/shop.pay", "{"+tag+"}", 400, "A self-registered user has created the queue shop.pay")
 }
 
-func TestRegistrationWorksDuringAnUpgrade(t *testing.T) {
-	a := newStateAPIAt(t, Config{}, fsm.MinLevel)
-	a.as(a.stranger("eve"), func() { a.must("POST", "/v1/queues", `{"name":"q"}`) })
-}
-
 func TestOnlyOtherUsersMustNotAdoptASelfRegisteredQueue(t *testing.T) {
 	a := newStateAPI(t)
 	a.as(a.stranger("eve"), func() {

@@ -83,19 +83,6 @@ func TestInvalidReplayTimeChangesNothing(t *testing.T) {
 	c.is(`"State":"leased","Steps":null`, 0)
 }
 
-func TestReplayTimesWaitForTheEndOfAnUpgrade(t *testing.T) {
-	c := newCheckoutIn(t, 1)
-	for _, r := range c.withReplayTime("1000") {
-		c.expectError(r, 409, fsm.CodeUpgradeUnfinished)
-	}
-	c.is(`"State":"leased","Steps":null`, 0)
-
-	c.charge()
-	c.returnAs("ready", `"DelaySeconds":0`)
-	c.features = levelFeatures
-	c.shows(c.receive(), `{"Rollbacks":true,"Level":null}`)
-}
-
 func (r *rig) levelAndReplayTimes() {
 	p, receipt, _ := r.beginChargeWith(levelFeatures)
 	p.send(renewalFrame, 4, receipt, `"Step":{"Name":"charge","ReplayMs":1500}`)

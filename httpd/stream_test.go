@@ -153,7 +153,7 @@ func noError(t *testing.T, err error) {
 type hinderedNode struct {
 	*cluster.Node
 	stopping, broken     atomic.Bool
-	upgrading            atomic.Bool  // its leader rejects each part with a field of the newest level
+	upgrading            atomic.Bool  // its level is below that of every field, and its leader rejects each part with ReplayMs
 	ahead                atomic.Int64 // of its clock
 	election             atomic.Int64 // how long one can take
 	silence              atomic.Int64 // of its leader; unless it is 0, reads wait
@@ -188,7 +188,7 @@ func (n *hinderedNode) Contact() cluster.Contact {
 
 func (n *hinderedNode) Level() uint32 {
 	if n.upgrading.Load() {
-		return fsm.MinLevel
+		return 0
 	}
 	return n.Node.Level()
 }
@@ -198,7 +198,8 @@ func (n *hinderedNode) Merge(by *fsmpb.Principal, part *fsmpb.Part, patient bool
 	if patient {
 		n.patient.Add(int64(len(part.Operations)))
 	}
-	if n.upgrading.Load() && cluster.TooNew(fsm.MinLevel, part.Operations...) {
+	isNew := func(o *fsmpb.Operation) bool { return o.Change.GetStep().GetReplayMs() > 0 }
+	if n.upgrading.Load() && slices.ContainsFunc(part.Operations, isNew) {
 		go done(nil, false, &fsm.Error{Code: fsm.CodeUpgradeUnfinished})
 		return
 	}

@@ -60,10 +60,6 @@ func (s *Server) registerUser(ctx context.Context, r *request) (any, error) {
 		return nil, err
 	}
 	_, err = r.caller.Propose(ctx, &fsmpb.Command{Op: &fsmpb.Command_RegisterUser{RegisterUser: register}})
-	if in.Can == nil && fsm.HasCode(err, fsm.CodeInvalid) { // the level of the cluster is below fsm.AccessLevel
-		register.Can = rights{{Verb: fsmpb.Verb_MANAGE, Pattern: fsm.AnyQueue}}
-		_, err = r.caller.Propose(ctx, &fsmpb.Command{Op: &fsmpb.Command_RegisterUser{RegisterUser: register}})
-	}
 	return named{in.Username}, s.registrationError(r, err)
 }
 

@@ -62,15 +62,3 @@ func TestConditionsAreForOperators(t *testing.T) {
 		a.rejectsWith(a.action("q", action, `"Filter":{"State":"any"},"IfVersion":"v"`), 400, "invalid", "IfVersion")
 	}
 }
-
-// A node must not drop a condition that some members cannot check.
-func TestConditionsWaitForTheUpgrade(t *testing.T) {
-	a := newUpgradingAPI(t)
-	id := a.sendTo("q", "")
-	if version := a.version(id); version != nil {
-		t.Errorf("the job has the version %v", version)
-	}
-	for _, condition := range []string{`"IfVersion":"v"`, `"OnlyFailed":true`} {
-		a.expectError(a.action("q", "ReturnMessage", `"MessageId":%q,%s`, id, condition), 409, fsm.CodeUpgradeUnfinished)
-	}
-}

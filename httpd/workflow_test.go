@@ -2,12 +2,10 @@ package httpd
 
 import (
 	"net/http/httptest"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
 
@@ -85,8 +83,8 @@ func TestRetentionSparesOnlyTheRunningJobOfAWorker(t *testing.T) {
 func TestEveryWarningIsDocumented(t *testing.T) {
 	text := documentOf(t).doc.Components.Schemas["JobWarning"].Value.Properties["Code"].Value.Description
 	for code := range wire.WarningTexts {
-		if isListed := strings.Contains(text, "- `"+code+"`: "); isListed == slices.Contains(fsm.RetiredWarnings, code) {
-			t.Errorf("openapi.yaml must list the warning %s exactly if the present level gives it", code)
+		if !strings.Contains(text, "- `"+code+"`: ") {
+			t.Errorf("openapi.yaml lacks the warning %s", code)
 		}
 	}
 }

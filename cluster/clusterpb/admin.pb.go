@@ -946,7 +946,7 @@ type ListWorkersResult struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Workers       []*Worker              `protobuf:"bytes,1,rep,name=workers,proto3" json:"workers,omitempty"`
 	More          bool                   `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"`
-	AllQueues     bool                   `protobuf:"varint,3,opt,name=all_queues,json=allQueues,proto3" json:"all_queues,omitempty"` // the request was for all queues. A member of 0.7 ignores such a list without it
+	AllQueues     bool                   `protobuf:"varint,3,opt,name=all_queues,json=allQueues,proto3" json:"all_queues,omitempty"` // has no effect
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

@@ -173,8 +173,5 @@ func (l *Leadership) firingOf(s *fsmpb.Schedule, now int64, plans *cron.Cache) *
 	if err != nil {
 		l.r.log.Error("a schedule stops, because this node cannot compute its next time", "schedule", s.Name, "error", err)
 	}
-	if l.r.fsm.Level() < fsm.PlannedLevel {
-		planned = ""
-	}
 	return &fsmpb.FireSchedule{Name: s.Name, PlannedMs: s.NextMs, NextMs: next, Planned: planned}
 }

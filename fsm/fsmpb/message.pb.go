@@ -3935,7 +3935,7 @@ type Queue struct {
 	WaitingGroups   uint64             `protobuf:"varint,44,opt,name=waiting_groups,json=waitingGroups,proto3" json:"waiting_groups,omitempty"`        // groups with Group.waits
 	FullTargets     []uint64           `protobuf:"varint,45,rep,packed,name=full_targets,json=fullTargets,proto3" json:"full_targets,omitempty"`       // IDs of queues, sorted. See fsm/limiter_target.go
 	WaitingReady    uint64             `protobuf:"varint,46,opt,name=waiting_ready,json=waitingReady,proto3" json:"waiting_ready,omitempty"`           // ready messages of the groups with Group.waits
-	ServedMs        int64              `protobuf:"varint,47,opt,name=served_ms,json=servedMs,proto3" json:"served_ms,omitempty"`                       // when it last delivered a job as a member of a limiter. Only level 6 reads it
+	ServedMs        int64              `protobuf:"varint,47,opt,name=served_ms,json=servedMs,proto3" json:"served_ms,omitempty"`                       // see unreadFieldsLevel in fsm/level.go
 	SelfRegistered  bool               `protobuf:"varint,48,opt,name=self_registered,json=selfRegistered,proto3" json:"self_registered,omitempty"`     // a self-registered user has created it. See fsm/self_registered.go
 	ProtectedMs     int64              `protobuf:"varint,49,opt,name=protected_ms,json=protectedMs,proto3" json:"protected_ms,omitempty"`              // see fsm/loss.go
 	TurnsLeft       uint64             `protobuf:"varint,50,opt,name=turns_left,json=turnsLeft,proto3" json:"turns_left,omitempty"`                    // how many more turns of groups this member can get. See fsm/limiter_reserve.go

@@ -472,7 +472,7 @@ type Parent struct {
 	Queue         string                 `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
 	Number        uint64                 `protobuf:"varint,2,opt,name=number,proto3" json:"number,omitempty"`
 	Index         uint32                 `protobuf:"varint,3,opt,name=index,proto3" json:"index,omitempty"` // as in Step
-	Call          string                 `protobuf:"bytes,4,opt,name=call,proto3" json:"call,omitempty"`    // its name, if the parent's queue had the setting workflow
+	Call          string                 `protobuf:"bytes,4,opt,name=call,proto3" json:"call,omitempty"`    // its name. A child from below level 7 can lack it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

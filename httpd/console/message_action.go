@@ -18,8 +18,6 @@ const (
 	confirmFrom = 100
 	// trialSize is the number of messages that a retry offers to return first.
 	trialSize = 5
-	// versionLevel is the level from which the cluster knows IfVersion and OnlyFailed.
-	versionLevel = 7
 )
 
 // change is what happens to some messages.
@@ -44,9 +42,7 @@ func changeMessages(a *action) error {
 	switch a.Kind {
 	case "retry":
 		c.command[0] = "retry"
-		if a.page.Cluster.Level >= versionLevel {
-			c.fields["OnlyFailed"] = true
-		}
+		c.fields["OnlyFailed"] = true
 	case "start":
 		a.Text = "The job becomes ready now, before the time for which it was scheduled."
 	case "return":
@@ -175,13 +171,13 @@ func (a *action) countOnce(q *queue, f *filter) error {
 	if err == nil && (mayHaveOthers || strings.HasPrefix(cause, "error:")) {
 		found, next, peekErr := q.peek(f.query, nil, maxItems)
 		wanted := slices.DeleteFunc(slices.Clone(found), func(m *message) bool {
-			return !m.HasFailed() || cause != "" && cause != "error:"+m.Reason().Prefix
+			return !m.Failed || cause != "" && cause != "error:"+m.Reason().Prefix
 		})
 		switch {
 		case peekErr != nil:
 			return peekErr
 		case len(wanted) == len(found):
-		case len(wanted) > 0 && (cause != "" || a.page.Cluster.Level < versionLevel): // no filter can say it
+		case len(wanted) > 0 && cause != "": // no filter can say it
 			a.in.Del("all")
 			a.in.Del("id")
 			for _, m := range first(queryItems, wanted) {

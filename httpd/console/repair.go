@@ -16,7 +16,7 @@ func (m *message) CanEdit() bool {
 }
 
 // CanRetry reports whether the job has failed, and a retry would run it again.
-func (m *message) CanRetry() bool { return m.HasFailed() && m.CanEdit() && m.ReplacedBy == 0 }
+func (m *message) CanRetry() bool { return m.Failed && m.CanEdit() && m.ReplacedBy == 0 }
 
 // IsDeadChild reports whether the job's parent must repeat it. That is not so for a child that has
 // died while it cleaned up after its stop.
@@ -37,11 +37,9 @@ func editJob(a *action) error {
 	}
 	a.Title, a.Button = "Retry job "+m.ID()+" in "+m.retryQueue()+" with another body?", "Retry with this body"
 	a.Text = "The job becomes ready now, and the old body is gone. It keeps its ID and its key."
-	if !m.HasFailed() {
+	if !m.Failed {
 		a.Title, a.Button = "Change the body of job "+m.ID()+"?", "Save this body"
-		if m.Version != "" { // until an upgrade is finished, an edit starts the job
-			a.Text = "The old body is gone. The job keeps its time, its ID and its key."
-		}
+		a.Text = "The old body is gone. The job keeps its time, its ID and its key."
 	}
 	if m.HasSteps() {
 		a.Text += " Saved steps do not run again, even if they have used the old body."

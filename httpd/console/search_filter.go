@@ -147,15 +147,10 @@ func (m *matches) count(p *page, f *fsmpb.MessageFilter) error {
 	return nil
 }
 
-// searchJobs runs the query of GET /v1/jobs. During an upgrade, the leader may not know that
-// query, so this node answers it.
+// searchJobs runs the query of GET /v1/jobs.
 func (p *page) searchJobs(query *fsmpb.SearchJobs) (*fsmpb.SearchResult, error) {
 	query.WithFinished = true
 	q := &fsmpb.Query{Op: &fsmpb.Query_SearchJobs{SearchJobs: query}}
-	if p.Cluster.Level < fsm.SearchLevel {
-		found, err := p.Caller.ReadStale(p.ctx, q)
-		return found.GetSearch(), err
-	}
 	found, err := p.read(q)
 	return found.GetSearch(), err
 }

@@ -10,8 +10,7 @@ import (
 
 // An action applies only to the job as its page has shown it. So buttons and checkboxes name a job
 // with its version, and the cluster refuses the action if the job has another one by then. Dialogs
-// also compare the job themselves, to tell the user early. Until an upgrade is finished, jobs have
-// no version, and only the time at which they have entered their state shows a change.
+// also compare the job themselves, to tell the user early.
 
 // Ref returns the ID of the job, followed by a colon and its version if it has one.
 func (m *message) Ref() string { return strings.TrimSuffix(m.ID()+":"+m.Version, ":") }
@@ -20,11 +19,6 @@ func (m *message) Ref() string { return strings.TrimSuffix(m.ID()+":"+m.Version,
 func (m *message) Do(kind string, pairs ...string) template.HTMLAttr {
 	pairs = append(pairs, "id", m.Ref(), "since", fmt.Sprint(m.SinceMs), "only", "yes")
 	return m.Queue.page.Do(kind, m.Queue.Name, pairs...)
-}
-
-// HasFailed reports whether the job is dead, an idle dead letter, or in its backoff.
-func (m *message) HasFailed() bool {
-	return m.Failed || m.State == fsmpb.MessageState_DEAD || m.CanRedo() // older leaders lack Failed
 }
 
 // shownJob reads a job of the action. It also returns an error if the job has moved on.
@@ -42,7 +36,7 @@ func (a *action) shownJob(q *queue, ref string) (*message, error) {
 		return m, invalid(movedOn(m))
 	case a.discards() && m.StillUndoes():
 		return m, invalid("A compensation, such as a refund, must still undo a step. To cancel it anyway, open its page.")
-	case a.Kind == "retry" && !m.HasFailed():
+	case a.Kind == "retry" && !m.Failed:
 		return m, invalid("Only a job that has failed can be retried. This one " + m.doing() + ".")
 	}
 	return m, nil

@@ -18,21 +18,18 @@ func TestRequestsCarryTheShownVersion(t *testing.T) {
 		"move": {}, "stop": {}, "delete": {}, "signal": {}, "stop-job": {}, "cancel-job": {},
 		"end-wait": {State: stateDelayed, Waiting: &fsmpb.Waiting{Kind: kindSleep}},
 	} {
-		for _, version := range []string{"7-a", ""} { // there are no versions until an upgrade is finished
+		for _, version := range []string{"7-a", ""} { // a link can name a job without its version
 			job.Version = version
 			in, _ := url.ParseQuery("queue=q&only=yes&name=go&to=other&step=charge&body=x")
 			in.Set("id", (&message{PeekedMessage: &fsmpb.PeekedMessage{Number: 0x2f, Version: version}}).Ref())
 			a := &action{page: pageOfJob(job, fsmpb.Verb_MANAGE), Kind: kind, in: in}
-			if version != "" {
-				a.page.Cluster.Level = versionLevel
-			}
 			if err := actionKinds[kind].describe(a); err != nil {
 				t.Fatalf("%s: %v", kind, err)
 			}
 			got := fmt.Sprint(a.calls[0].body, a.calls[0].command)
 			for part, want := range map[string]bool{
 				"MessageId:2f": true, "IfVersion:" + version: version != "", "--if-version " + version: version != "",
-				"OnlyFailed:true": version != "" && kind == "retry",
+				"OnlyFailed:true": kind == "retry",
 			} {
 				if strings.Contains(got, part) != want {
 					t.Errorf("%s with the version %q sends %s", kind, version, got)

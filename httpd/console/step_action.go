@@ -132,11 +132,9 @@ func cancelJob(a *action) error {
 	a.Title, a.Button, a.Cancel, a.Danger = "Cancel job "+m.ID()+" in "+m.Queue.Name+"?", "Cancel the job", "Keep it", true
 	a.Text = "None of its code runs again, so nothing undoes the steps that it has done."
 	isCall := func(e *fsmpb.Step) bool { return e.Kind == fsmpb.StepKind_CALL }
-	if fsm.IsWorkflow(m.Queue.Settings) && slices.ContainsFunc(m.Steps, isCall) {
+	if slices.ContainsFunc(m.Steps, isCall) {
 		a.Text += " Its children are stopped if they run or have steps, and otherwise cancelled, " +
-			"unless it called them before the upgrade of the cluster was finished."
-	} else if open := m.Waiting.GetOpen(); open > 0 {
-		a.Text += " " + plural(open, "open child goes", "open children go") + " on."
+			"unless it called them before the upgrade to FastQueue 0.8."
 	}
 	if m.CanStop() && !m.isCommitting() {
 		a.Text += " To let the job clean up, choose Stop instead."
@@ -196,7 +194,7 @@ func (c *change) adaptRetry(a *action, q *queue) {
 		c.askToKeepSignals(a, "If a job has died of a signal, let a newer one with that name correct it", "Keep it in any case")
 	}
 	choices := []pair{{"skip", "If another job with the same key is open, done, or dead with a newer payload, leave the job dead"}, {"force", "Run it anyway, although that may repeat work"}}
-	if mayHaveKey && a.page.Cluster.Level >= versionLevel && a.ask(field{Name: "rival", Label: "Keys", Value: "skip", Choices: choices}) == "force" {
+	if mayHaveKey && a.ask(field{Name: "rival", Label: "Keys", Value: "skip", Choices: choices}) == "force" {
 		c.fields["Force"], c.command = true, append(c.command, "--force")
 	}
 }

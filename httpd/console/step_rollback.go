@@ -113,7 +113,7 @@ func (m *message) hasOptions(name string) bool {
 // isUnsettledDeath reports whether a failure has left its job dead instead of rolled back or done.
 func isUnsettledDeath(failure string) bool {
 	kind := reasonOf(failure).Kind
-	return kind == "commit_unknown" || kind == fsm.WarnNotCommitted || kind == fsm.WarnRollbackBlocked
+	return kind == "commit_unknown" || kind == fsm.NotCommitted || kind == fsm.RollbackBlocked
 }
 
 // undoing is what has become of the compensations that a job has sent.

@@ -116,7 +116,6 @@ func TestOnlyAnInformedUserForces(t *testing.T) {
 	} {
 		p, command := pageOfJob(checkout(c.job), fsmpb.Verb_MANAGE), ""
 		p.Node, p.ctx, p.response = fakeNode{}, t.Context(), &Response{Header: http.Header{}}
-		p.Cluster.Level = versionLevel
 		p.Form, _ = url.ParseQuery("queue=q&id=2f&confirmed=yes&do=" + c.form)
 		p.API = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			command = strings.Join(p.Action.calls[0].command, " ")

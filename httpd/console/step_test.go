@@ -23,6 +23,7 @@ func pageOfJob(job *fsmpb.PeekedMessage, can fsmpb.Verb) *page {
 	if job.Number, job.StepCount = 0x2f, uint32(len(job.Steps)); job.Message == nil {
 		job.Message = &fsmpb.Message{SentMs: 1, Sender: 1}
 	}
+	job.Failed = job.Failed || job.State == fsmpb.MessageState_DEAD
 	p := fakePage(func(*fsmpb.Query) (*fsmpb.QueryResult, error) {
 		return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_Peek{Peek: &fsmpb.PeekResult{Messages: []*fsmpb.PeekedMessage{job}}}}, nil
 	})

@@ -202,16 +202,12 @@ var Explanations = map[string]explanation{
 	fsm.CodeTooManySignals: {http.StatusConflict, "The job would have {count} signals, and the limit is {limit}. Send further signals to another job."},
 	fsm.CodeSignalsTooLarge: {http.StatusConflict, "The signals of the job would have {count} bytes, and the limit is {limit}. " +
 		"Store large values elsewhere, and send their addresses."},
-	fsm.CodeKeyHasSteps: {http.StatusConflict, "The job {name} has this MessageDeduplicationId, and cannot be replaced, because it has steps or signals. " +
-		"Send it a signal, cancel it, or wait until it is done. Finish the upgrade of the cluster, so that the new job waits for it."},
 	fsm.CodeJobWaits: {http.StatusConflict, "The job waits for a time or a signal, and a task does not end a wait. Return the job by its ID or key."},
 	fsm.CodeHasChildren: {http.StatusConflict, "The job waits for {count} of its children, so it cannot be returned or moved. " +
 		"Wait for them, or cancel them or the job."},
 	fsm.CodeHasParent: {http.StatusConflict, "The job is a child, and its parent {name} already knows that it has failed. " +
 		"Retry the parent, which sends its failed children again. To correct the child's payload, edit the parent. " +
 		"Or edit the child with --redo and the name of the parent's call, and retry the parent when the child is done."},
-	fsm.CodeMayHaveExpired: {http.StatusNotFound, "Message not found. It was already deleted, or it belongs to another queue. " +
-		"Or its retention has ended while it ran. To prevent that, finish the upgrade of the cluster."},
 	CodeNoJobToWaitFor: {http.StatusNotFound, "Message not found. It was already deleted, or it belongs to another queue. " +
 		"The job may have run: a result is deleted after its keep time, or earlier because of max_finished, a quota or low disk space."},
 	CodeNoJobToStop: {http.StatusNotFound, "Nothing was stopped, because the queue has no unfinished job with this ID or key. " +
@@ -227,7 +223,7 @@ var Explanations = map[string]explanation{
 		"Store it elsewhere, and send its address."},
 	fsm.CodeOnDeadConflict: {http.StatusBadRequest, "A queue cannot have both on_dead and dead_letter_queue. Set one of them to an empty name."},
 	fsm.CodeOnDeadTarget: {http.StatusBadRequest, "on_dead cannot be {name}. It must not lead back to this queue in a cycle, and must be neither " +
-		"a topic nor temporary. It can be a FIFO queue only if this queue is one, too. During an upgrade, both must be FIFO queues, or neither."},
+		"a topic nor temporary. It can be a FIFO queue only if this queue is one, too."},
 	fsm.CodeParentFinished: {http.StatusConflict, "The job is a child whose parent has finished, and may have compensated for its failure. " +
 		`To run it anyway, retry it with --redo "{name}", or with the name of one of its steps.`},
 	fsm.CodeChildLost: {http.StatusBadRequest, "The child for item {count} would repeat its saved steps, because it is gone or a dead-letter " +
@@ -237,8 +233,6 @@ var Explanations = map[string]explanation{
 	fsm.CodeNoCallToRedo: {http.StatusBadRequest, `The job has no call "{name}". Nothing was changed. Peek at the job to see its calls.`},
 	fsm.CodeRedoOfOptions: {http.StatusBadRequest, `"{name}" has on_rollback or commit, so it cannot repeat what has succeeded. ` +
 		"Nothing was changed. Retry the job without that name."},
-	fsm.CodeNeedsWorkflow: {http.StatusBadRequest, "The queue {name} cannot use on_rollback and commit yet. " +
-		"Finish the upgrade of the cluster, and retry the job."},
 	fsm.CodeAfterCommit: {http.StatusBadRequest, `The commit "{name}" has begun, so no further step or call can have on_rollback or commit. ` +
 		"Move this one before the commit, or remove the option. " +
 		"A renamed commit needs its old name, and a loop needs a restart after each commit."},

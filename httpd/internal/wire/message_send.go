@@ -96,7 +96,7 @@ func (m *MessageFields) Encode(prefix string) (*fsmpb.NewMessage, error) {
 		if out.IfExists = fsmpb.IfExists(slices.Index(IfExistsNames, *m.IfExists)); out.IfExists <= 0 {
 			return nil, apierror.Invalid(prefix+"IfExists", "be ignore, replace, update, once or signal")
 		}
-		out.NeedsLevel_4 = out.IfExists > fsmpb.IfExists_UPDATE // nodes of the previous release check it
+		out.NeedsLevel_4 = out.IfExists > fsmpb.IfExists_UPDATE // the state machine checks it
 	}
 	var err error
 	content := fsmpb.Content{Body: m.Body, Attributes: m.Attributes}

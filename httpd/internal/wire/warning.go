@@ -48,39 +48,16 @@ var WarningTexts = map[string]string{
 		"To replace a job that has steps, stop it before you send the new one.",
 	fsm.WarnSendsDropped: "The cancel or stop has dropped confirmed sends that the job had got as signals and left unread: {count}. " +
 		"After a cancel with --keep-signals, such sends start a new job.",
-	fsm.WarnOwnKeyDropped: "The job that was sent to {names} is dropped as a duplicate of its sender.",
 	fsm.WarnKeyTaken: "The job was not retried, because another job with its deduplication key is open, done, or dead with a newer payload. " +
 		"Delete it, or retry it with force if its work must run, too.",
 	fsm.WarnNewerJobHasKey: "The job runs again, although the newer job {names} has the same deduplication key. " +
 		"If the old payload must not run last, cancel the retried job or send the newest payload again.",
-	fsm.WarnKeyHasMoreJobs:      "The cancel has left the open job {names}, which has the same deduplication key.",
-	fsm.WarnSetMissing:          "The set {names} does not exist, so the new jobs were sent without it.",
-	fsm.WarnDuplicateOutsideSet: "The set {names} does not wait for the job of which a new one is a duplicate.",
 	fsm.WarnStepsHidden: "A dead-letter handler in {names} cannot see the job's steps, because whoever set dead_letter_queue could not " +
 		"receive there. If the handler needs them, set it again as a caller with that permission.",
 
 	fsm.WarnPauseShortened: "The pause ends after a day, which is the limit. For a longer one, use the queue setting paused.",
 	fsm.WarnLongPause: "The job has paused its queue for {count} minutes, so no worker gets a job from it. " +
 		"To end the pause early, run fastqueue queue resume.",
-
-	// Only level 6 gives these.
-	fsm.WarnRateCountsRuns:      "After the wait {names}, the job counts for the rate of its queue again.",
-	fsm.WarnGroupNotInherited:   "The jobs for {names} have no group, so the limits for each group do not apply to them.",
-	fsm.WarnChildrenContinue:    "The children of the call {names} continue without their parent.",
-	fsm.WarnChildBeginsAgain:    "A child of the call {names} begins again and repeats its saved steps.",
-	fsm.WarnParentFinished:      "The child runs again, although its parent in {names} has finished.",
-	fsm.WarnDeadLetterReturned:  "The dead letter returns to {names}, although its dead-letter handler has saved steps.",
-	fsm.WarnDeadLetterTried:     "The dead letter returns to {names}, although a dead-letter handler has received it.",
-	fsm.WarnSignalsUnreported:   "The job is dead, because it has got sends as signals, and the delete has no UnreadSignals.",
-	fsm.WarnNotCommitted:        "The job is dead with its compensations, because its handler has ended before a commit.",
-	fsm.WarnRollbackBlocked:     "The job is dead with its compensations, because the queue {names} cannot take one.",
-	fsm.WarnCompensationDropped: "The commit drops the compensation of {names}, which has failed but may have had an effect.",
-	fsm.WarnSignalDropped:       "The retry has dropped the signal {names}, which --keep-signals would have kept.",
-	fsm.WarnStopSkipsCall:       "A stop has ended the call {names}, which may have cleaned up after a failure.",
-	fsm.WarnStopSwallowed:       "The job has got its stop at {names}, but keeps repeating that wait.",
-	fsm.WarnChildNotCleanedUp:   "The timeout of the call {names} has cancelled a child with saved steps.",
-	fsm.WarnDeadChildrenEnd:     "The dead children {names} have saved steps, and are cancelled with their parent.",
-	fsm.WarnPauseWithoutGroup:   "The job has asked to pause its group, but has none, so other jobs continue.",
 }
 
 // WarningOf adds the sentences to a warning. It returns an empty one for nil.

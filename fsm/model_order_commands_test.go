@@ -8,7 +8,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
-// These actions lead jobs to the rules of edition 2. They run in both editions, and change between them.
+// These actions lead jobs to the rules of keys, stops, isolation and schedules that few random commands reach.
 
 func (s *speaker) bulkStop(t *rapid.T) *fsmpb.SignalMessage {
 	return &fsmpb.SignalMessage{Stop: true, Value: "recall", BeforeCommit: rarely(t, "before the commit", 2)}
@@ -25,7 +25,7 @@ func (s *speaker) addTechnicalMark(t *rapid.T, o *fsmpb.Operation) {
 
 // addReplayTime gives steps, tries and waits a replay time, which can be above the limit. Some of them are parallel.
 func (s *speaker) addReplayTime(t *rapid.T, o *fsmpb.Operation) {
-	if s.model.level < 7 || !rarely(t, "slow run", 2) {
+	if !rarely(t, "slow run", 2) {
 		return
 	}
 	ms := one(t, "replay time", []uint32{3_000, math.MaxUint32})
@@ -44,21 +44,11 @@ func (s *speaker) addReplayTime(t *rapid.T, o *fsmpb.Operation) {
 	}
 }
 
-// pickEdition mostly selects edition 2.
-func (c *comparison) pickEdition(t *rapid.T, queue string) {
-	edition := uint32(2)
-	if rarely(t, "edition 1", 5) {
-		edition = 0
-	}
-	c.say(t, updateQueue(&fsmpb.UpdateQueue{Name: queue, Edition: &edition}))
-}
-
-// editionQueue begins an action.
-func (c *comparison) editionQueue(t *rapid.T) string {
+// emptyQueue begins an action.
+func (c *comparison) emptyQueue(t *rapid.T) string {
 	c.prepareQueues(t)
 	queue := one(t, "queue", sharedQueues)
 	c.say(t, purgeQueue(queue))
-	c.pickEdition(t, queue)
 	return queue
 }
 
@@ -71,7 +61,7 @@ func (s *speaker) order(t *rapid.T, queue string) *fsmpb.NewMessage {
 
 // resendOrders sends one key again and again, while its jobs are stopped, die and roll back.
 func (c *comparison) resendOrders(t *rapid.T) {
-	queue := c.editionQueue(t)
+	queue := c.emptyQueue(t)
 	for range 3 {
 		c.say(t, sendAll(queue, c.speaker.order(t, queue)))
 		number := c.model.sent
@@ -89,7 +79,7 @@ func (c *comparison) resendOrders(t *rapid.T) {
 
 func (c *comparison) disturbOrder(t *rapid.T, queue string, number uint64) {
 	s, key := c.speaker, &fsmpb.Receipt{Key: "j1", Group: "g1"}
-	switch one(t, "event", []string{"bug", "stop", "refund", "retry", "signal", "edition", "minute", "ship", "cancel", "any"}) {
+	switch one(t, "event", []string{"bug", "stop", "refund", "retry", "signal", "minute", "ship", "cancel", "any"}) {
 	case "bug":
 		c.work(t, number, &fsmpb.MessageReturn{Dead: true, Error: "code_changed: bug", RollBack: true, Technical: true})
 	case "stop":
@@ -102,8 +92,6 @@ func (c *comparison) disturbOrder(t *rapid.T, queue string, number uint64) {
 		c.say(t, returnJobs(queue, &fsmpb.MessageReturn{Receipt: &fsmpb.Receipt{Number: number}}))
 	case "signal":
 		c.say(t, signalJob(queue, key, "x", ""))
-	case "edition":
-		c.pickEdition(t, queue)
 	case "minute":
 		s.now += one(t, "pause", []int64{60_000, 5_000})
 	case "ship":
@@ -149,7 +137,7 @@ func (c *comparison) runCompensations(t *rapid.T) {
 
 // stopCalls stops a job whose call has a compensation, commits, or cleans up after a failure.
 func (c *comparison) stopCalls(t *rapid.T) {
-	s, queue := c.speaker, c.editionQueue(t)
+	s, queue := c.speaker, c.emptyQueue(t)
 	for range 4 {
 		c.say(t, sendAll(queue, s.message(t, queue, []byte("order"))))
 		number, call := c.model.sent, s.call(t, "book", one(t, "to", sharedQueues), draw(t, "children", 1, 2))
@@ -198,7 +186,7 @@ func (c *comparison) startChildren(t *rapid.T, parent uint64, call *fsmpb.Wait) 
 
 // expireLeases lets the leases of pushed jobs expire again and again.
 func (c *comparison) expireLeases(t *rapid.T) {
-	s, queue := c.speaker, c.editionQueue(t)
+	s, queue := c.speaker, c.emptyQueue(t)
 	c.say(t, updateQueue(&fsmpb.UpdateQueue{
 		Name: queue, MaxAttempts: new(one(t, "max_attempts", []uint32{0, 5})), RetentionS: new(uint32),
 	}))
@@ -209,12 +197,12 @@ func (c *comparison) expireLeases(t *rapid.T) {
 		pushed.GetReceiveMessage().Pushed, pushed.GetReceiveMessage().Tries = true, !rarely(t, "plain consumer", 5)
 		pushed.GetReceiveMessage().VisibilityTimeoutS = new(one(t, "visibility", []uint32{2, 2, 0}))
 		c.say(t, pushed)
-		if q, x := c.model.locate(number); x != nil && c.model.level >= 7 && rarely(t, "a step with two attempts", 4) {
+		if q, x := c.model.locate(number); x != nil && rarely(t, "a step with two attempts", 4) {
 			try := tryWith(c.model.nameOf(q), &fsmpb.Receipt{Queue: q.id, Number: number, Delivery: x.deliveries}, "charge", nil)
 			try.GetChangeVisibility().Changes[0].Try = &fsmpb.Try{Name: "charge", Count: 1, Attempts: 2}
 			c.say(t, try)
 		}
-		switch one(t, "worker", []string{"crashes", "is busy", "crashes", "is late", "any", "edition"}) {
+		switch one(t, "worker", []string{"crashes", "is busy", "crashes", "is late", "any"}) {
 		case "is busy":
 			c.work(t, number, &fsmpb.MessageReturn{NotBegun: true, DelayS: new(one(t, "delay", []uint32{900, 1}))})
 		case "is late":
@@ -222,8 +210,6 @@ func (c *comparison) expireLeases(t *rapid.T) {
 			c.say(t, s.namedJobCommand(t, queue))
 		case "any":
 			c.interfere(t, []uint64{number})
-		case "edition":
-			c.pickEdition(t, queue)
 		}
 		s.now += one(t, "pause", []int64{3_000, 10_000, 600_000})
 		c.say(t, tick())
@@ -233,7 +219,7 @@ func (c *comparison) expireLeases(t *rapid.T) {
 
 // blockSchedule runs a schedule while its earlier job fails.
 func (c *comparison) blockSchedule(t *rapid.T) {
-	s, queue := c.speaker, c.editionQueue(t)
+	s, queue := c.speaker, c.emptyQueue(t)
 	c.say(t, updateQueue(&fsmpb.UpdateQueue{
 		Name: queue, MaxAttempts: new(uint32), RetryDelayS: new(uint32(2)), MaxRetryDelayS: new(uint32(300)), RetentionS: new(uint32),
 	}))
@@ -265,7 +251,7 @@ func (c *comparison) blockSchedule(t *rapid.T) {
 
 // failCleanUp lets a child die after its stop. Then its parent ends, and the child is retried.
 func (c *comparison) failCleanUp(t *rapid.T) {
-	s, queue := c.speaker, c.editionQueue(t)
+	s, queue := c.speaker, c.emptyQueue(t)
 	c.say(t, sendAll(queue, s.message(t, queue, []byte("trip"))))
 	parent, call := c.model.sent, s.call(t, "book", one(t, "to", sharedQueues), 1)
 	c.work(t, parent, &fsmpb.MessageReturn{Wait: call})
@@ -278,7 +264,6 @@ func (c *comparison) failCleanUp(t *rapid.T) {
 	} else {
 		c.say(t, cancelJob(queue, parent))
 	}
-	c.pickEdition(t, queue)
 	c.say(t, returnJobs(call.Queue, &fsmpb.MessageReturn{Receipt: &fsmpb.Receipt{Number: child}}))
 	c.interfere(t, []uint64{child})
 	c.check(t)

@@ -6,14 +6,16 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
-// These are the rules of edition 2 for leases, schedules, stops and children. Those for keys are in
+// These are rules for leases, schedules, stops and children. Those for keys are in
 // model_reservations_test.go.
 
-func (q *modelQueue) isEdition2() bool { return q != nil && q.settings.Edition == 2 }
+func (m *model) hasQueueOfJobs(name string) bool {
+	return m.queues[name] != nil && !m.queues[name].storesNothing()
+}
 
-// giveSafeRules runs after each change of the settings or of the level.
+// giveSafeRules runs after each change of the settings.
 func (m *model) giveSafeRules(q *modelQueue) {
-	if m.level >= 7 && q.settings.Topic+q.settings.Limiter == 0 {
+	if q.settings.Topic+q.settings.Limiter == 0 {
 		q.settings.Edition = 2
 	}
 }
@@ -33,10 +35,10 @@ func (m *model) isolationEnd(q *modelQueue, x *modelMessage) int64 {
 	}
 	isLastTry := slices.ContainsFunc(x.tries, func(t *fsmpb.Try) bool { return t.Error == "" && t.Attempts-t.Count == 1 })
 	needed := map[bool]int{false: 2, true: 1}[isLastTry]
-	if !q.isEdition2() || len(inARow) < needed || int(x.attempts) <= needed {
+	if len(inARow) < needed || int(x.attempts) <= needed {
 		return 0
 	}
-	if m.level >= 7 && !x.counted {
+	if !x.counted {
 		m.note("a plain consumer is not isolated", true)
 		return 0
 	}
@@ -69,7 +71,7 @@ func (m *model) endBackOff(q *modelQueue, x *modelMessage, isPlanned bool) {
 		return f.Delivery == x.deliveries && f.BacksOff && f.UntilMs == x.atMS
 	})
 	switch {
-	case !q.isEdition2() || x.place != "delayed":
+	case x.place != "delayed":
 	case !backsOff || x.wait != nil:
 		m.note("a schedule leaves a worker's own delay", x.deliveries > 0)
 	case isPlanned && x.hasSteps():
@@ -87,12 +89,12 @@ func (m *model) endBackOff(q *modelQueue, x *modelMessage, isPlanned bool) {
 // stopsPromptly reports whether the stop of a job acts on its call like a timeout.
 func (m *model) stopsPromptly(q *modelQueue, x *modelMessage) bool {
 	isCompensated := x.newest(compensationEntry, x.wait.name) != nil
-	return q.isEdition2() && x.wait.stoppable && x.mustStop() && (x.givenUp || isCompensated && x.mustRollBack())
+	return x.wait.stoppable && x.mustStop() && (x.givenUp || isCompensated && x.mustRollBack())
 }
 
 // withdrawCommit lets a stop void a commit call that no worker has seen, and cancel its children.
 func (m *model) withdrawCommit(q *modelQueue, x *modelMessage) {
-	if !q.isEdition2() || x.open == 0 || !x.wait.stoppable || !x.commits() || x.commit().Name != x.wait.name {
+	if x.open == 0 || !x.wait.stoppable || !x.commits() || x.commit().Name != x.wait.name {
 		return
 	}
 	call := x.lastNamed(x.wait.name)
@@ -119,5 +121,5 @@ func (m *model) withdrawCommit(q *modelQueue, x *modelMessage) {
 // hasFailedCleanUp reports whether a child has died after its stop, and stays for a retry.
 func (m *model) hasFailedCleanUp(x *modelMessage) bool {
 	cleansUp := x.has(stopEntry) && !x.isSaga() && x.source == ""
-	return x.place == "dead" && cleansUp && m.queues[x.parent.queue].isEdition2()
+	return x.place == "dead" && cleansUp && m.hasQueueOfJobs(x.parent.queue)
 }

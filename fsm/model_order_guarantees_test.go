@@ -11,22 +11,22 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
-// editionWitness sends orders with one key to a queue of edition 2. It knows no rule of that
-// edition, and checks after each event:
+// orderWitness sends orders with one key to a queue. It knows no rule of keys,
+// and checks after each event:
 //
 //   - No order begins while an earlier one can still ship or be undone, or has an open refund.
 //   - No order waits for more than a minute with nothing in its way.
 //   - A stop never voids a commit whose child was delivered.
 //   - An order never ships after a confirmed stop with before_commit.
 //   - Only a stop or a worker's decision sends a refund.
-type editionWitness struct {
+type orderWitness struct {
 	*witness
-	orders  []*editionOrder // oldest first
-	refunds []uint64        // the open ones
+	orders  []*witnessedOrder // oldest first
+	refunds []uint64          // the open ones
 	reached reach
 }
 
-type editionOrder struct {
+type witnessedOrder struct {
 	number  uint64
 	job     *fsmpb.PeekedMessage // after the last event; nil: it has finished
 	receipt *fsmpb.Receipt       // of its latest run; nil: it has not begun
@@ -35,11 +35,11 @@ type editionOrder struct {
 	decided, stoppedInTime, atCarrier bool
 }
 
-func TestEdition2KeepsOrdersApart(t *testing.T) {
+func TestKeysKeepOrdersApart(t *testing.T) {
 	fewerChecks(t, 15)
 	setFlag(t, "rapid.seed", 1) // TestStateMachineMatchesModel tries others
 	reached := reach{}
-	rapid.Check(t, func(t *rapid.T) { countedEditionRound(t, reached) })
+	rapid.Check(t, func(t *rapid.T) { countedOrdersRound(t, reached) })
 	for _, name := range []string{
 		"refund", "held order", "wait behind an order", "wait behind a refund", "withdrawn commit", "stop at the carrier",
 	} {
@@ -49,14 +49,14 @@ func TestEdition2KeepsOrdersApart(t *testing.T) {
 	}
 }
 
-func editionRound(t *rapid.T) { countedEditionRound(t, reach{}) }
+func ordersRound(t *rapid.T) { countedOrdersRound(t, reach{}) }
 
-func countedEditionRound(t *rapid.T, reached reach) {
-	w := &editionWitness{witness: newWitness(t, nil), reached: reached}
+func countedOrdersRound(t *rapid.T, reached reach) {
+	w := &orderWitness{witness: newWitness(t, nil), reached: reached}
 	w.create("refunds", &fsmpb.QueueSettings{})
 	w.create("carrier", &fsmpb.QueueSettings{})
 	w.create("q", &fsmpb.QueueSettings{
-		Edition: 2, MaxAttempts: one(t, "max_attempts", []uint32{3, 1}), KeepFinishedS: one(t, "keep_finished", []uint32{0, 60}),
+		MaxAttempts: one(t, "max_attempts", []uint32{3, 1}), KeepFinishedS: one(t, "keep_finished", []uint32{0, 60}),
 		RetentionS: one(t, "retention", []uint32{0, 30}), DeduplicationWindowS: one(t, "window", []uint32{0, 10}),
 	})
 	for range 150 {
@@ -66,42 +66,39 @@ func countedEditionRound(t *rapid.T, reached reach) {
 	}
 }
 
-func (w *editionWitness) wait() {
+func (w *orderWitness) wait() {
 	if w.idle(); rarely(w.t, "a minute", 3) {
 		w.pass(61_000)
 	}
 }
 
-func (w *editionWitness) resend() {
+func (w *orderWitness) resend() {
 	how := one(w.t, "if exists", []fsmpb.IfExists{fsmpb.IfExists_REPLACE, fsmpb.IfExists_IGNORE, fsmpb.IfExists_UPDATE})
 	if len(w.orders) == 0 && rarely(w.t, "by the window", 2) {
 		how = byWindow
 	}
 	if sent := w.apply(sendWithKey("q", "k", how)).GetSend(); sent.Stored == 1 {
-		w.orders = append(w.orders, &editionOrder{number: sent.First})
+		w.orders = append(w.orders, &witnessedOrder{number: sent.First})
 	}
 }
 
-func (w *editionWitness) order(number uint64) *editionOrder {
-	return w.orders[slices.IndexFunc(w.orders, func(o *editionOrder) bool { return o.number == number })]
+func (w *orderWitness) order(number uint64) *witnessedOrder {
+	return w.orders[slices.IndexFunc(w.orders, func(o *witnessedOrder) bool { return o.number == number })]
 }
 
-func (w *editionWitness) unfinished() []*editionOrder {
-	return slices.DeleteFunc(slices.Clone(w.orders), func(o *editionOrder) bool { return o.job == nil })
+func (w *orderWitness) unfinished() []*witnessedOrder {
+	return slices.DeleteFunc(slices.Clone(w.orders), func(o *witnessedOrder) bool { return o.job == nil })
 }
 
 // isUnsettled reports whether an order holds a refund, or is in its commit.
-func (o *editionOrder) isUnsettled() bool {
+func (o *witnessedOrder) isUnsettled() bool {
 	return o.job.GetRollback().GetCompensations() > 0 || o.job.GetRollback().GetState() == sagaCommitting
 }
 
-func (w *editionWitness) review() {
+func (w *orderWitness) review() {
 	w.refunds = nil
 	peek := &fsmpb.PeekMessages{Queue: "refunds", Filter: &fsmpb.MessageFilter{}, Limit: 1_000}
 	for _, p := range (&driver{fsm: w.f}).query(&fsmpb.Query{Op: &fsmpb.Query_PeekMessages{PeekMessages: peek}}).GetPeek().GetMessages() {
-		if p.State == dead && w.f.Level() < keysLevel {
-			continue
-		}
 		if len(p.Failures) > 0 && strings.HasPrefix(p.Failures[0].Error, WarnCompensationInDoubt) { // it waits for an operator
 			if o := w.order(contentOf(p.Message.Content).Compensates.GetJob()); !o.atCarrier {
 				w.t.Fatalf("%+v has a refund in doubt, but no commit", o)
@@ -130,7 +127,7 @@ func (w *editionWitness) review() {
 	}
 }
 
-func (w *editionWitness) wantReasonToWait(o *editionOrder, isBehindOrder bool) {
+func (w *orderWitness) wantReasonToWait(o *witnessedOrder, isBehindOrder bool) {
 	since := o.freeMS
 	switch o.freeMS = 0; {
 	case o.receipt != nil || o.job.State != delayed:
@@ -147,8 +144,8 @@ func (w *editionWitness) wantReasonToWait(o *editionOrder, isBehindOrder bool) {
 	}
 }
 
-func (w *editionWitness) begin(o *editionOrder, r *fsmpb.Receipt) {
-	isInTheWay := func(other *editionOrder) bool { return other.number < o.number && other.isUnsettled() }
+func (w *orderWitness) begin(o *witnessedOrder, r *fsmpb.Receipt) {
+	isInTheWay := func(other *witnessedOrder) bool { return other.number < o.number && other.isUnsettled() }
 	if o.receipt == nil && (len(w.refunds) > 0 || slices.ContainsFunc(w.orders, isInTheWay)) {
 		w.t.Fatalf("order %d begins beside the refunds %d and the orders %+v", o.number, w.refunds, w.unfinished()[0].job)
 	}
@@ -158,12 +155,12 @@ func (w *editionWitness) begin(o *editionOrder, r *fsmpb.Receipt) {
 	}
 }
 
-func (w *editionWitness) work() {
+func (w *orderWitness) work() {
 	if r, d := w.takeWith(receiveSagas("q", 1)); d != nil {
 		w.begin(w.order(d.Number), r)
 		return
 	}
-	i := slices.IndexFunc(w.orders, func(o *editionOrder) bool { return o.job.GetState() == leased })
+	i := slices.IndexFunc(w.orders, func(o *witnessedOrder) bool { return o.job.GetState() == leased })
 	if i < 0 {
 		return
 	}
@@ -190,7 +187,7 @@ func (w *editionWitness) work() {
 }
 
 // serve runs a refund or a shipment. Its worker can also crash, or return the job untouched.
-func (w *editionWitness) serve() {
+func (w *orderWitness) serve() {
 	queue := one(w.t, "service", []string{"carrier", "refunds"})
 	r, d := w.take(queue)
 	if d == nil {
@@ -211,7 +208,7 @@ func (w *editionWitness) serve() {
 }
 
 // operate never returns a waiting order, because that lets it begin at once.
-func (w *editionWitness) operate() {
+func (w *orderWitness) operate() {
 	all := w.unfinished()
 	if len(all) == 0 {
 		return
@@ -233,7 +230,7 @@ func (w *editionWitness) operate() {
 	}
 }
 
-func (w *editionWitness) stop(o *editionOrder) {
+func (w *orderWitness) stop(o *witnessedOrder) {
 	c, beforeCommit := stopByID("q", o.number), rarely(w.t, "before the commit", 2)
 	c.GetSignalMessage().BeforeCommit = beforeCommit
 	if o.atCarrier {
