@@ -45,7 +45,7 @@ func TestDirectoryOfAnOldLevelIsRefusedUnchanged(t *testing.T) {
 		n := c.open(0)
 		c.nodes[0].Node = nil
 		err := errors.Join(n.Start(), n.Close())
-		wantSteps(t, fmt.Sprint(err), dir, "Nothing was changed", "shows level 6", "scripts/migrate/run.sh DIR")
+		wantSteps(t, fmt.Sprint(err), dir, "Nothing was changed", "shows level 6. Then run FastQueue 0.8", fmt.Sprint("shows level ", fsm.MinLevel), "scripts/migrate/run.sh DIR")
 
 		stopped, err := ReadStoppedNode(dir)
 		if err != nil {
@@ -84,6 +84,16 @@ func TestLogOfAnOldLevelStopsTheNode(t *testing.T) {
 	New(Config{DataDir: dir, Logger: hclog.NewNullLogger(), Exit: func(c int, r string) { code, reason = c, r }}).exitAfter(&fsm.OldLevelError{Level: 1})
 	if wantSteps(t, reason, dir, "empty DIR and join again"); code != ExitFailed {
 		t.Errorf("the exit code is %d", code)
+	}
+}
+
+// The previous release can have written entries of both its levels, which no earlier one can apply.
+func TestLevelOfThePreviousUpgradeNeedsOnlyThePreviousRelease(t *testing.T) {
+	for _, steps := range []string{oldStateSteps, oldEntriesSteps, oldLogSteps} {
+		text := withUpgradeSteps(&fsm.OldLevelError{Level: fsm.MinLevel - 1}, steps, "DIR").Error()
+		if !strings.Contains(text, "FastQueue 0.8") || strings.Contains(text, "0.7") || strings.Contains(text, "%!") {
+			t.Errorf("the error is misleading: %s", text)
+		}
 	}
 }
 
