@@ -23,8 +23,5 @@ func init() {
 // deploy lets the node make the cluster match some declarations.
 func (c *Client) deploy(ctx context.Context, request any) (result apphook.Deployed, err error) {
 	err = c.do(ctx, call{method: http.MethodPost, path: "/deployments", in: request, out: &result, expect: `"changes"`, repeatable: true})
-	if hasCode(err, "not_found") {
-		err = entryError(CodeUpgradeUnfinished, "The cluster is too old for this library. Upgrade the nodes first.")
-	}
 	return result, err
 }

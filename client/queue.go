@@ -8,8 +8,6 @@ import (
 	"iter"
 	"net/http"
 	"net/url"
-
-	"github.com/fastqueue/fastqueue/internal/retired"
 )
 
 // Queue is a queue with its settings.
@@ -81,9 +79,6 @@ func (c *Client) CreateQueue(ctx context.Context, name string, s QueueSettings) 
 
 // declare returns the JSON of a new queue.
 func (c *Client) declare(name string, s QueueSettings) (jsontext.Value, error) {
-	if err := retired.CheckEdition(s.Edition); err != nil {
-		return nil, err
-	}
 	in := struct {
 		Name     string `json:"name"`
 		Defaults string `json:"defaults,omitzero"`
@@ -140,20 +135,8 @@ func (c *Client) Queue(ctx context.Context, name string) (QueueDetails, error) {
 // UpdateQueue changes the settings of a queue.
 func (c *Client) UpdateQueue(ctx context.Context, name string, u QueueUpdate) (Queue, error) {
 	var q Queue
-	if err := u.checkRetired(); err != nil {
-		return q, err
-	}
 	err := c.do(ctx, call{method: http.MethodPatch, path: queuePath(name), in: u, out: &q, repeatable: true})
 	return q, err
-}
-
-func (u *QueueUpdate) checkRetired() error {
-	if u.Edition != nil {
-		if err := retired.CheckEdition(*u.Edition); err != nil {
-			return err
-		}
-	}
-	return retired.CheckWorkflow(u.Workflow == nil || *u.Workflow)
 }
 
 // Force says whether a purge or a deletion also drops compensations and once keys. Without it, a

@@ -35,9 +35,7 @@ type QueueDetails struct {
 	DeleteWhenIdle       int64             `json:"delete_when_idle"`
 	Tags                 map[string]string `json:"tags"`
 	SQSAttributes        map[string]string `json:"sqs_attributes"`
-	Workflow             bool              `json:"workflow,omitzero"`
 	OnDead               string            `json:"on_dead"`
-	Edition              int64             `json:"edition,omitzero"`
 	Limiter              bool              `json:"limiter"`
 	LimitedBy            string            `json:"limited_by"`
 	Interruptible        bool              `json:"interruptible"`
@@ -209,14 +207,10 @@ type QueueSettings struct {
 	// SqsManagedSseEnabled. An update adds or replaces the given attributes, and an empty value
 	// removes one. Default: none.
 	SQSAttributes map[string]string `json:"sqs_attributes,omitempty"`
-	// Workflow has no effect after an upgrade. If it is given, it must be true. Default: not given.
-	Workflow bool `json:"workflow,omitzero"`
 	// The queue that gets a new job for each death, with the payload and the group of the dead job,
 	// and with its ID, queue and error as attributes. The dead job stays, so you can still retry
 	// it. It cannot be combined with DeadLetterQueue. An empty name means none. Default: none.
 	OnDead string `json:"on_dead,omitzero"`
-	// Edition has no effect after an upgrade. If it is given, it must be 2. Default: not given.
-	Edition int64 `json:"edition,omitzero"`
 	// Whether the queue stores nothing, and applies its limits to all queues together that name it
 	// in LimitedBy. Only MaxLeased, MaxLeasedPerGroup, MaxPerSecond, MaxPerPeriod,
 	// MaxPerPeriodPerGroup, RatePeriod, Paused and Tags can then differ from their defaults. This
@@ -344,8 +338,6 @@ type QueueUpdate struct {
 	// Those of Topics whose messages the queue misses beyond ten times MaxLength, even if the
 	// caller manages the topic or the subscription has blocked so far. Only an update takes it.
 	NonblockingTopics []string `json:"nonblocking_topics,omitempty"`
-	// Workflow has no effect after an upgrade. If it is given, it must be true.
-	Workflow *bool `json:"workflow,omitzero"`
 	// The queue that gets a new job for each death, with the payload and the group of the dead job,
 	// and with its ID, queue and error as attributes. The dead job stays, so you can still retry
 	// it. It cannot be combined with DeadLetterQueue. An empty name means none.
@@ -357,8 +349,6 @@ type QueueUpdate struct {
 	// Retention would delete more, or if it clears OnDead while more notices wait. From 0 to
 	// 1,000,000,000,000. Only an update takes it.
 	DeleteUpTo *int64 `json:"delete_up_to,omitzero"`
-	// Edition has no effect after an upgrade. If it is given, it must be 2.
-	Edition *int64 `json:"edition,omitzero"`
 	// The existing limiter whose limits this queue shares with up to 99 others. The queue's own
 	// limits still apply. Joining needs the send permission on the limiter. An empty name means
 	// none.

@@ -3,12 +3,10 @@ package client
 import (
 	"cmp"
 	"context"
-	"os"
 	"time"
 
 	"github.com/fastqueue/fastqueue/client/internal/apphook"
 	"github.com/fastqueue/fastqueue/client/internal/worker"
-	"github.com/fastqueue/fastqueue/internal/retired"
 )
 
 // DefaultWait is the longest time for which a receive can wait for a message.
@@ -81,9 +79,6 @@ type WorkerOptions struct {
 	// OnError is called for failed jobs and requests, and for jobs that wait to run alone. Work continues. Several
 	// goroutines may call it at the same time. nil means a warning in Config.Logger.
 	OnError func(error)
-
-	// Edition has no effect. It can be 0 or 2.
-	Edition int
 }
 
 // withDefaults returns the options with their defaults.
@@ -119,16 +114,5 @@ func (o WorkerOptions) withDefaults() WorkerOptions {
 //
 // Jobs always come over the stream, so a proxy or a Config.Transport must pass WebSockets.
 func (c *Client) Work(ctx context.Context, queue string, o WorkerOptions, job func(ctx context.Context, d Delivery) error) error {
-	if err := o.checkRetired(); err != nil {
-		return err
-	}
 	return c.newConsumer(ctx, queue, o.withDefaults(), job, apphook.Batch{}).Work(ctx)
-}
-
-// checkRetired rejects a worker that asks for rules which no longer exist.
-func (o WorkerOptions) checkRetired() error {
-	if err := retired.CheckSilence(os.Getenv("FASTQUEUE_SILENCE")); err != nil && o.Middleware != nil {
-		return err
-	}
-	return retired.CheckEdition(int64(o.Edition))
 }

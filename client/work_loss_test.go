@@ -87,8 +87,5 @@ func TestSwallowedRetryFailsTheAttempt(t *testing.T) {
 		snooze := func(context.Context, client.Delivery) error { return client.RetryAfter(time.Hour, nil) }
 		s.work(s.queue, client.WorkerOptions{Middleware: swallow}, snooze)
 		s.ends(client.Dead, "swallowed_retry")
-		s.Setenv("FASTQUEUE_SILENCE", "swallowed_retry")
-		wantText(s, "start", s.c.Work(s.Context(), s.queue, client.WorkerOptions{Middleware: swallow}, snooze), "can no longer allow")
-		s.Setenv("FASTQUEUE_SILENCE", "")
 	})
 }

@@ -78,7 +78,7 @@ func checkHandlers(o WorkerOptions, handlers []Handler) error {
 			return fmt.Errorf("queue %q has two handlers: give each queue only one", h.Queue)
 		}
 	}
-	return o.checkRetired()
+	return nil
 }
 
 // around returns a job within the middleware, which can be nil.

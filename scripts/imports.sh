@@ -93,9 +93,9 @@ go list -f '{{$p := .ImportPath}}{{range .Imports}}{{$p}} {{.}}{{"\n"}}{{end}}' 
 
 # "go mod tidy" downloads what a user's imports need, and what their tests need, with any build tag
 # and on any system. So this rule reads all files of the client and of the internal packages it uses.
-light="$module/(client|internal/(quickjson|rawframe|retired|version))"
+light="$module/(client|internal/(quickjson|rawframe|version))"
 light+='|github.com/coder/websocket'
-find client internal/{quickjson,rawframe,retired,version} -name testdata -prune -o -name '*.go' -exec awk -v light="^($light)(/|\$)" '
+find client internal/{quickjson,rawframe,version} -name testdata -prune -o -name '*.go' -exec awk -v light="^($light)(/|\$)" '
   FNR == 1 { inHeader = 1 }
   /^(const|func|type|var) / { inHeader = 0 }
   inHeader && /^(import |\t)([^ \/]+ )?"/ {

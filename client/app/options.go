@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
-	"github.com/fastqueue/fastqueue/internal/retired"
 )
 
 // Off turns off a limit or a duration of Options, in which 0 means the default.
@@ -76,15 +75,10 @@ type Options[In any] struct {
 	RatePeriod           time.Duration `queue:"rate_period" for:"job default limiter"`
 	DeduplicationWindow  time.Duration `queue:"deduplication_window" for:"job default topic"`
 	FIFO                 bool          `queue:"fifo" for:"job default topic"`
-
-	// Edition has no effect. It can be 0 or 2.
-	Edition int
 }
 
 // readOptions checks o, fills in a job's defaults, and returns the queue's settings for the API.
 func readOptions[In any](name, kind string, o *Options[In], defaults Defaults) map[string]any {
-	err := retired.CheckEdition(int64(o.Edition))
-	require(err == nil, name, "%v", err)
 	settings := map[string]any{}
 	for field, value := range reflect.ValueOf(o).Elem().Fields() {
 		fallback := reflect.ValueOf(defaults).FieldByIndex(field.Index)

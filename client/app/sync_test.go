@@ -1,7 +1,6 @@
 package app_test
 
 import (
-	"context"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -91,29 +90,6 @@ func testRequests(s scene) {
 	equal(s, s.drain(a), nil)
 	must(jobs[2].Send(s.ctx, doc{}))
 	equal(s, fmt.Sprint(deployments.Load(), others.Load()), "3 0")
-}
-
-func testOldNode(s scene) {
-	var requests atomic.Int32
-	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		requests.Add(1)
-		w.WriteHeader(http.StatusNotFound)
-		fmt.Fprint(w, `{"code":"not_found","detail":"No such route.","outcome":"not_applied","request_id":"1"}`)
-	}))
-	defer node.Close()
-	a := app.New("old")
-	job := app.Define[doc, doc](a, "job").Handle(echo)
-	s.connect(a, node.URL, s.APIKey)
-	for _, err := range []error{errorOf(job.Send(s.ctx, doc{})), errorOf(a.Sync(s.ctx)), errorOf(a.Check(s.ctx))} {
-		says(s, err, client.CodeUpgradeUnfinished, "Upgrade the nodes")
-	}
-	logged, ended := captureLog(s), make(chan error)
-	ctx, stop := context.WithCancel(s.ctx)
-	go func() { ended <- a.Work(ctx) }()
-	s.until("the worker tries again", func() bool { return requests.Load() > 4 })
-	stop()
-	equal(s, <-ended, nil)
-	says(s, logged, "waiting for the cluster", "Upgrade the nodes")
 }
 
 func testPermissions(s scene) {

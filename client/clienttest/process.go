@@ -49,7 +49,7 @@ func serveOnce(ctx context.Context, t testing.TB, program string, flags ...strin
 	cmd.Args = append(cmd.Args, flags...)
 	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "FASTQUEUE_") })
 	cmd.Env = append(cmd.Env, "FASTQUEUE_ADMIN_PASSWORD="+adminPassword,
-		"FASTQUEUE_TEST_CLOCK=true") // older programs would reject the flag
+		"FASTQUEUE_TEST_CLOCK=true")
 	var log strings.Builder
 	cmd.Stdout, cmd.Stderr = &log, &log
 	endWithParent(cmd)

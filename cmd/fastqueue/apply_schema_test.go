@@ -14,7 +14,7 @@ import (
 func TestReferenceSchema(t *testing.T) {
 	helps := map[string]string{"paused": "true pauses the queue. Only an operator resumes it."}
 	for _, s := range fsm.QueueSettings {
-		if f := command(t, "queue create").Flag(strings.ReplaceAll(s.Name, "_", "-")); f != nil && !f.Hidden {
+		if f := command(t, "queue create").Flag(strings.ReplaceAll(s.Name, "_", "-")); f != nil {
 			helps[s.Name] = strings.ToUpper(f.Usage[:1]) + strings.ReplaceAll(f.Usage[1:], "--", "") + "."
 		}
 	}

@@ -12,7 +12,6 @@ import (
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/queue"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
-	"github.com/fastqueue/fastqueue/internal/retired"
 )
 
 // settingValues are settings of a queue by their names in the API.
@@ -30,10 +29,7 @@ func allSettings(update bool) settingValues {
 		n := min(s.Min+100+2*int64(i), s.Max-1)
 		switch {
 		case s.Fixed && update, s.Name == "topic", s.Name == "limiter": // these cannot have the others; see TestTopics and TestLimiters
-		case s.Name == "edition": // it has only one value, like workflow
-			all[s.Name] = s.Max
-		case s.Name == "workflow":
-			all[s.Name] = true
+		case s.Retired:
 		case s.Switch:
 			all[s.Name] = !update
 		case update:
@@ -107,7 +103,7 @@ func (f fieldTest) queueSettings() {
 	}
 	f.done(f.api.CreateQueue(f.Context(), f.name, settings))
 	f.wantSettings(allSettings(false))
-	f.wantFilled(f.stored(&fsmpb.Query{Op: &fsmpb.Query_GetQueue{GetQueue: &fsmpb.GetQueue{Name: f.name}}}).GetQueue().GetSettings(), "topic", "on_dead", "limiter", "limited_by")
+	f.wantFilled(f.stored(&fsmpb.Query{Op: &fsmpb.Query_GetQueue{GetQueue: &fsmpb.GetQueue{Name: f.name}}}).GetQueue().GetSettings(), "topic", "on_dead", "limiter", "limited_by", "workflow")
 
 	var update client.QueueUpdate
 	for name := range f.fill(&update, allSettings(true)) {
@@ -174,8 +170,7 @@ func (f fieldTest) queueShow() {
 	for name := range allSettings(false) {
 		others := allSettings(false)
 		delete(others, name)
-		isHidden := name == "sqs_attributes" || retired.IsSetting(name)
-		if !isHidden && shown(others) == shown(allSettings(false)) {
+		if name != "sqs_attributes" && shown(others) == shown(allSettings(false)) {
 			f.Errorf("queue show does not show %s", name)
 		}
 	}

@@ -1,13 +1,7 @@
 package main
 
 import (
-	"bytes"
 	"io"
-	"net/http"
-	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -18,13 +12,11 @@ import (
 
 func TestCommandsSpareJobsThatHaveMovedOn(t *testing.T) {
 	runWithOwnQueues(t, map[string]func(fieldTest){
-		"failures":  fieldTest.retryOfFailures,
-		"upgrading": fieldTest.retryDuringAnUpgrade,
-		"older":     fieldTest.retryThroughAnOlderNode,
-		"version":   fieldTest.actionsWithAVersion,
-		"question":  fieldTest.jobThatComesDueDuringTheQuestion,
-		"busy":      fieldTest.jobThatStartsDuringTheQuestion,
-		"signs":     fieldTest.agesWithASign,
+		"failures": fieldTest.retryOfFailures,
+		"version":  fieldTest.actionsWithAVersion,
+		"question": fieldTest.jobThatComesDueDuringTheQuestion,
+		"busy":     fieldTest.jobThatStartsDuringTheQuestion,
+		"signs":    fieldTest.agesWithASign,
 	})
 }
 
@@ -57,43 +49,6 @@ func (f fieldTest) retryOfFailures() {
 	f.out("return", f.name, running)
 	f.out("return", f.name, "--state", "delayed")
 	f.wantStates(map[string]string{running: "ready", scheduled: "ready"})
-}
-
-func (f fieldTest) retryDuringAnUpgrade() {
-	f.retryIfRefusedWith(http.StatusConflict, `"code":"upgrade_unfinished","detail":"Some nodes are older."`)
-}
-
-func (f fieldTest) retryThroughAnOlderNode() {
-	f.retryIfRefusedWith(http.StatusBadRequest, `"code":"invalid","detail":"OnlyFailed is not a field of this request."`)
-}
-
-func (f fieldTest) retryIfRefusedWith(status int, problem string) {
-	node, err := url.Parse(os.Getenv("FASTQUEUE_URL"))
-	f.check(err)
-	proxy := httputil.NewSingleHostReverseProxy(node)
-	upgrading := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		body, _ := io.ReadAll(r.Body)
-		if r.Body = io.NopCloser(bytes.NewReader(body)); !bytes.Contains(body, []byte("OnlyFailed")) {
-			proxy.ServeHTTP(w, r)
-			return
-		}
-		w.Header().Set("Content-Type", "application/json")
-		w.WriteHeader(status)
-		_, _ = io.WriteString(w, "{"+problem+`,"outcome":"not_applied"}`)
-	}))
-	defer upgrading.Close()
-
-	running, scheduled, dead := f.mixedGroup()
-	f.wantNotes([]string{"this means --state dead"}, "return", f.name, "--group", "g", "--url", upgrading.URL)
-	f.wantStates(map[string]string{running: "leased", scheduled: "delayed", dead: "ready"})
-
-	letters := f.name + ".dead"
-	f.out("queue", "create", letters)
-	f.out("queue", "update", f.name, "--dead-letter-queue", letters)
-	f.out("return", f.name, dead, "--dead")
-	f.out("return", letters, "--group", "g", "--url", upgrading.URL)
-	fieldTest{f.T, f.fieldNode, letters}.awaitTasks()
-	f.wantStates(map[string]string{dead: "ready"})
 }
 
 func (f fieldTest) actionsWithAVersion() {

@@ -8,7 +8,6 @@ import (
 
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
-	"github.com/fastqueue/fastqueue/internal/retired"
 )
 
 func (p *planner) queue(q *Queue) {
@@ -190,21 +189,12 @@ func (p *planner) isRemoved(q *Queue, have *LiveQueue, s setting) bool {
 		p.Mode == Prune && q.App != "" && recorded(value) != "" && have.Tags[settingTag+s.name] == recorded(value)
 }
 
-// matchFile adds the settings that a file can turn on, but never off.
+// matchFile pauses a queue if the file says so. A file never resumes one.
 func (p *planner) matchFile(q *Queue, u *update) {
 	if q.on("paused") {
 		u.set(setting{name: "paused", initial: false}, true)
 	} else if u.have.on("paused") {
 		p.notePaused(OfQueue, q.Name)
-	}
-	if u.have.number("edition") == retired.Edition { // only during an upgrade does a queue lack its rules
-		return
-	}
-	if q.number("edition") == retired.Edition {
-		u.set(setting{name: "edition", initial: 1.0}, float64(retired.Edition))
-	}
-	if q.on("workflow") {
-		u.set(setting{name: "workflow", initial: false}, true)
 	}
 }
 

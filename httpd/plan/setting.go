@@ -8,7 +8,6 @@ import (
 
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
-	"github.com/fastqueue/fastqueue/internal/retired"
 )
 
 // The values of the field defaults. Only job types keep results, because that costs a third of the rate.
@@ -58,7 +57,7 @@ var settings = func() (all []setting) {
 		if s.Switch {
 			one.initial = false
 		}
-		if !s.Fixed && s.Name != "paused" && !retired.IsSetting(s.Name) {
+		if !s.Fixed && s.Name != "paused" && !s.Retired {
 			all = append(all, one)
 		}
 	}

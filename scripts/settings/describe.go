@@ -55,7 +55,7 @@ func (t *table) translate(language, text string) string {
 	}
 	return backquoted.ReplaceAllStringFunc(text, func(code string) string {
 		code, javaTag := strings.Trim(code, "`"), "{@code "
-		if s := t.Settings.Named(code); s != nil {
+		if s := t.All.Named(code); s != nil {
 			code, javaTag = s.NameIn(language), "{@link #"
 		}
 		switch language {

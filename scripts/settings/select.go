@@ -27,11 +27,6 @@ func (all settings) OnlyFor(request string) settings {
 	return all.where(func(s *setting) bool { return s.Only == request })
 }
 
-// Shown returns the settings that are not retired.
-func (all settings) Shown() settings {
-	return all.where(func(s *setting) bool { return !s.Retired })
-}
-
 func (all settings) Without(names ...string) settings {
 	return all.where(func(s *setting) bool { return !slices.Contains(names, s.Name) })
 }

@@ -324,8 +324,7 @@ settings:
 
   - name: workflow
     value: {type: switch, retired: true}
-    doc: Has no effect, because every queue has these rules. Programs of 0.7 name it.
-    flag: has no effect
+    doc: Has no effect, because every queue has these rules.
 
   - name: on_dead
     value: {type: queue}
@@ -348,8 +347,7 @@ settings:
 
   - name: edition
     value: {type: number, min: 1, max: 2, default: 1, implied: true, retired: true}
-    doc: Has no effect, because every queue has the rules of edition 2. Programs of 0.7 name it.
-    flag: has no effect
+    doc: Has no effect, because every queue has the rules of edition 2.
 
   - name: limiter
     value: {type: switch, only: create}

@@ -21,7 +21,12 @@ type table struct {
 		Title string
 		Names []string
 	}
-	Settings settings
+	All settings `yaml:"settings"`
+}
+
+// Settings returns the settings that users can give.
+func (t *table) Settings() settings {
+	return t.All.where(func(s *setting) bool { return !s.Retired })
 }
 
 type setting struct {
@@ -50,7 +55,7 @@ type Value struct {
 	Implied           bool   // queues from before the setting store its default as 0, so that can never change
 	Only              string // "create" or "update", if only that request takes the setting
 	Long              bool   // Java takes a long instead of an int
-	Retired           bool   // programs may still name the setting, but nothing shows it
+	Retired           bool   // only nodes know it, because the previous release's Go library can send it
 }
 
 func (v Value) IsNumber() bool     { return types[v.Type]["api"] == "integer" }
@@ -61,7 +66,7 @@ func parseTable(text []byte) (*table, error) {
 	if err := yaml.UnmarshalWithOptions(text, &t, yaml.Strict()); err != nil {
 		return nil, err
 	}
-	for _, s := range t.Settings {
+	for _, s := range t.All {
 		if err := t.check(s); err != nil {
 			return nil, fmt.Errorf("%s: %w", s.Name, err)
 		}

@@ -14,7 +14,7 @@ func TestSettingsAgreeWithSharedLimits(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	named := table.Settings.Named
+	named := table.All.Named
 	for name, want := range map[string]struct{ least, max float64 }{
 		"visibility_timeout":   {max: fsm.MaxVisibilityTimeout.Seconds()},
 		"wait_time":            {max: fsm.MaxWait.Seconds()},
@@ -57,7 +57,7 @@ func TestLibraryDefaultsAreThoseOfTheNode(t *testing.T) {
 		t.Fatal(err)
 	}
 	defaults := plan.Defaults("client", "", func(string) int64 { return 0 })
-	for _, s := range table.Settings {
+	for _, s := range table.All {
 		if s.Library != defaults[s.Name] {
 			t.Errorf("%s: the table has library: %d, and the node gives %d", s.Name, s.Library, defaults[s.Name])
 		}

@@ -66,24 +66,22 @@ func TestSystemApplyFinishesAfterAKilledLeader(t *testing.T) {
 }
 
 // TestSystemApplyDuringAnUpgrade uses a node of the latest release, and then today's program before
-// the level has risen. Helm runs apply at that time, and its files need not name the edition.
+// the level has risen. Helm runs apply at that time.
 func TestSystemApplyDuringAnUpgrade(t *testing.T) {
 	t.Parallel()
 	c := harness.StartClusterOf(t, release.Program(t, release.Latest), 1)
 	a := applierOf(c)
-	a.apply("queues: [{name: a, edition: 2, workflow: true}]", "", "create queue a")
+	a.apply("queues: [{name: a}]", "", "create queue a")
 	changes := func(attempts int64) {
 		t.Helper()
 		a.apply(a.OK("export"), "--prune", "", "Nothing to change")
 		a.OK("apply", "-f", a.File("a.yaml", fmt.Sprintf("queues: [{name: a, max_attempts: %d}]", attempts)))
 		var q struct {
 			MaxAttempts int64 `json:"max_attempts"`
-			Edition     int64
-			Workflow    bool
 		}
 		must(t, json.Unmarshal([]byte(a.OK("queue", "show", "a", "-o", "json")), &q))
-		if q.MaxAttempts != attempts || q.Edition != 2 || !q.Workflow {
-			t.Errorf("the queue has %+v, want %d attempts and its former rules", q, attempts)
+		if q.MaxAttempts != attempts {
+			t.Errorf("the queue has %+v, want %d attempts", q, attempts)
 		}
 	}
 	changes(3)

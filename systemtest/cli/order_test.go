@@ -37,7 +37,7 @@ func TestFlagsOfAllQueueSettings(t *testing.T) {
 		Queue:       client.Queue{Name: "q", MaxLength: 5},
 		MaxAttempts: 3, MaxRetryDelay: 120, Delay: 5, Retention: 7 * 86400, WaitTime: 3, MaxMessageBytes: 2048,
 		MaxLeased: 9, MaxLeasedPerGroup: 2, MaxPerSecond: 7, FIFO: true, DeduplicateContent: true, DeduplicatePerGroup: true,
-		MaxPerPeriod: 100, MaxPerPeriodPerGroup: 10, RatePeriod: 3600, FreshAttempts: true, Edition: 2,
+		MaxPerPeriod: 100, MaxPerPeriodPerGroup: 10, RatePeriod: 3600, FreshAttempts: true,
 		KeepFinished: 3600, MaxFinished: 8, Tags: map[string]string{"team": "payments", "owner": "ada"}, Topics: []string{},
 		Labels: []string{"group", "order"}, MaxSchedules: 6,
 	}

@@ -21,7 +21,6 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/client"
-	"github.com/fastqueue/fastqueue/internal/retired"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 )
 
@@ -144,7 +143,7 @@ func (s deployedState) differences(want deployedState) (lines []string) {
 // because they also hold the planner's own records.
 func settingNames() (names []string) {
 	for _, field := range reflect.VisibleFields(reflect.TypeFor[client.QueueSettings]()) {
-		if name, _, _ := strings.Cut(field.Tag.Get("json"), ","); name != "tags" && !retired.IsSetting(name) {
+		if name, _, _ := strings.Cut(field.Tag.Get("json"), ","); name != "tags" {
 			names = append(names, name)
 		}
 	}

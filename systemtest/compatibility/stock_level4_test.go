@@ -151,7 +151,7 @@ func (s *level4Stock) storeQuotas() {
 	s.create("closed.jobs", client.QueueSettings{})
 	s.setQuota("closed.", client.QuotaUpdate{Full: new(true), MaxObjects: new(int64(1))})
 
-	s.create(stalledQueue, client.QueueSettings{VisibilityTimeout: hour, Workflow: true})
+	s.create(stalledQueue, client.QueueSettings{VisibilityTimeout: hour})
 	for _, body := range []string{"grown", "behind"} {
 		s.ids[body] = s.send(stalledQueue, client.Message{Body: body}).MessageID
 	}

@@ -27,7 +27,7 @@ func (s *level5Stock) useData() {
 // storeRollbacks leaves an order in each state of a rollback, and a dead one with its compensation.
 func (s *level5Stock) storeRollbacks() {
 	s.create("refunds", client.QueueSettings{VisibilityTimeout: hour})
-	s.create(s.queue, client.QueueSettings{VisibilityTimeout: hour, KeepFinished: hour, Workflow: true})
+	s.create(s.queue, client.QueueSettings{VisibilityTimeout: hour, KeepFinished: hour})
 	s.awaitDecision(s.charge("held"))
 	s.act("ReturnMessage", s.charge("dead"), fields{"Dead": true, "Error": "a bug"})
 	s.beginCommit(s.charge("committing"))

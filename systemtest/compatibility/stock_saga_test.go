@@ -36,7 +36,7 @@ type sagaJob struct {
 
 func newSagaStock(base *stock) *sagaStock {
 	s := &sagaStock{base, sagaQueue}
-	s.create(s.queue, client.QueueSettings{VisibilityTimeout: hour, KeepFinished: hour, Workflow: true})
+	s.create(s.queue, client.QueueSettings{VisibilityTimeout: hour, KeepFinished: hour})
 	s.storeStops()
 	s.storeRestart()
 	s.storeCart()

@@ -5,14 +5,11 @@ package contract
 import (
 	"context"
 	"fmt"
-	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/fastqueue/fastqueue/client"
-	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
@@ -166,20 +163,5 @@ func longProgressKeepsItsEnd(s *scene) {
 	within(s.T, nodes.Timeout, "the job has a progress", func() bool { return s.message("job").Progress != "" })
 	if got := s.message("job").Progress; got != strings.Repeat("€", 340)+"end" {
 		s.Errorf("the progress is %q, want the last 1,023 bytes", got)
-	}
-}
-
-func keptOutputWaitsForTheLevel(s *scene) {
-	s.createForSteps(1)
-	s.send("job output a")
-	s.logs(s.start(options{}), "too old for --keep-output")
-	within(s.T, nodes.Timeout, "the job is returned", func() bool { return s.message("job").State == client.Delayed })
-	if m := s.message("job"); m.Attempts > 0 || len(s.events("begin")) > 0 {
-		s.Errorf("the job has run, or has lost an attempt: %s", describe(m))
-	}
-	follow := exec.CommandContext(s.Context(), harness.Program(s.T), "wait", s.queue, s.ids["job"], "--follow", "--timeout", "1m")
-	follow.Env = []string{"FASTQUEUE_CONFIG=" + os.DevNull, "FASTQUEUE_URL=" + s.urls, "FASTQUEUE_API_KEY=" + s.key.Key}
-	if said, _ := follow.CombinedOutput(); !strings.Contains(string(said), "too old for --follow") {
-		s.Errorf("wait --follow says %q", said)
 	}
 }

@@ -30,11 +30,10 @@ func TestSystemWorkerStepsChangedCode(t *testing.T) {
 	)
 }
 
-func TestSystemWorkerStepsDuringAnUpgrade(t *testing.T) {
+func TestSystemWorkerStepsInTooOldACluster(t *testing.T) {
 	t.Parallel()
-	runChecksOn(t, startClusterOf(t, release.Program(t, release.Latest), 1),
+	runChecksOn(t, startClusterOf(t, release.Program(t, release.Level6), 1),
 		check{name: "steps wait for the level", run: stepsWaitForTheLevel, applies: ofLibrary},
-		check{name: "--keep-output waits for the level", run: keptOutputWaitsForTheLevel, applies: withProcesses},
 	)
 }
 

@@ -38,7 +38,6 @@ var ErrBodyRange = errors.New("a binary frame of the node lacks a part that it n
 type nodeFrame struct {
 	Time         int64    `json:"Time"`
 	RawBodies    bool     `json:"RawBodies"` // only in the first frame
-	MaxLevel     int      `json:"MaxLevel"`  // likewise
 	Results      []Result `json:"Results"`
 	Subscription uint64   `json:"Subscription"`
 	jobs         Jobs

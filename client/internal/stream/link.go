@@ -46,7 +46,6 @@ type Link struct {
 	ws       *websocket.Conn
 	node     uint32 // index of its address
 	id       string // request ID for the log of the node
-	maxLevel int    // the highest level that the node supports
 	as       *identity
 	raw      *rawframe.Writer[string] // Only the writing goroutine uses it. It is nil if the node takes no binary frames.
 	received bytes.Buffer
@@ -107,7 +106,7 @@ func (s *Session) Open(ctx context.Context, ws *websocket.Conn, h Handshake) (*L
 		l.Discard()
 		return nil, err
 	}
-	l.time, l.clock, l.maxLevel = hello.Time, linkClock{h.Began, hello.Time}, hello.MaxLevel
+	l.time, l.clock = hello.Time, linkClock{h.Began, hello.Time}
 	if hello.RawBodies {
 		l.raw = &rawframe.Writer[string]{}
 	}

@@ -81,9 +81,6 @@ func (l *Link) appendCredits(b []byte) []byte {
 	return list.end(b)
 }
 
-// namedHeartbeatLevel is the MaxLevel from which a node takes the worker's name in a heartbeat.
-const namedHeartbeatLevel = 7
-
 // Heartbeat shows a node that the worker is alive, and asks which of its jobs must end. It also
 // works after the subscription and its link have ended, as in a drain. If the session has no link,
 // Heartbeat only begins to connect.
@@ -103,7 +100,7 @@ func (u *Subscription) Heartbeat(worker string, handles []string, done func(*Req
 		s.connectSoon()
 		return
 	}
-	if len(handles) > 0 && s.link.maxLevel >= namedHeartbeatLevel {
+	if len(handles) > 0 {
 		fields, _ = jsontext.AppendQuote(append(fields, `,"Worker":`...), worker) // it is UTF-8
 	}
 	s.link.add(&Request{Queue: u.request.Queue, Action: heartbeat, Fields: fields, number: s.nextNumber(false), Done: done})

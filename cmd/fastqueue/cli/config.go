@@ -11,8 +11,6 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-
-	"github.com/fastqueue/fastqueue/internal/retired"
 )
 
 const (
@@ -191,8 +189,7 @@ func IsSetting(f *pflag.Flag) bool {
 	case "help", "version", ConfigFlag:
 		return false
 	}
-	isOffered := !f.Hidden || retired.IsSetting(f.Name)
-	return isOffered && !IsFlagOnly(f.Name) && f.Annotations[noSettingAnnotation] == nil
+	return !f.Hidden && !IsFlagOnly(f.Name) && f.Annotations[noSettingAnnotation] == nil
 }
 
 // IgnoreSetting makes a flag ignore the setting with its name, which is for another command.

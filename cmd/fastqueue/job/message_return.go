@@ -137,28 +137,7 @@ func (o *returnOptions) validateRedo(flag string, names, messages []string) erro
 	return nil
 }
 
-// run returns the messages. A cluster whose upgrade is unfinished cannot tell failures from other
-// jobs, so a filter without a state then selects its dead jobs, or its ready dead letters.
 func (o *returnOptions) run(c *cobra.Command, api *client.Client, args []string) error {
-	err := o.returnMessages(c, api, args)
-	e, ok := errors.AsType[*client.Error](err)
-	if !ok || !o.onlyFailed || e.Code != client.CodeUpgradeUnfinished && !strings.Contains(e.Detail, "OnlyFailed is not a field") {
-		return err
-	}
-	if o.onlyFailed = false; o.filter.State == "any" && len(args) == 1 && o.key == "" {
-		o.filter.State = client.Dead
-		for m := range api.Peek(c.Context(), args[0], client.Filter{State: client.Ready}) {
-			if m.DeadLetterQueueSource != "" {
-				o.filter.State = client.Ready
-			}
-			break
-		}
-		c.PrintErrf("Until the cluster's upgrade has finished, this means --state %s. Retry jobs in their retry delay by ID.\n", o.filter.State)
-	}
-	return o.returnMessages(c, api, args)
-}
-
-func (o *returnOptions) returnMessages(c *cobra.Command, api *client.Client, args []string) error {
 	queue := args[0]
 	names, messages := o.selected(args[1:])
 	if len(names) == 0 {

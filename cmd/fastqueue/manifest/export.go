@@ -79,7 +79,7 @@ func (x *exporter) variable(prefix, name string) string {
 func fieldsNode(fields []field, o object) *yaml.Node {
 	n := &yaml.Node{Kind: yaml.MappingNode}
 	for _, f := range fields {
-		if f.hidden || !f.required && f.isInitial(o) {
+		if !f.required && f.isInitial(o) {
 			continue
 		}
 		var value *yaml.Node

@@ -72,7 +72,6 @@ type field struct {
 	form       form
 	required   bool
 	ownRule    bool // the kind decides what a difference means
-	hidden     bool // a file can have it, but no export, hint or description shows it
 	free       bool // the text can be anything, also an API key
 	min, max   int64
 	initial    any     // what a missing field means; nil: the cluster leaves it out, too

@@ -11,7 +11,6 @@ import (
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/httpd"
 	"github.com/fastqueue/fastqueue/httpd/plan"
-	"github.com/fastqueue/fastqueue/internal/retired"
 )
 
 func queueKind() *kind {
@@ -24,7 +23,7 @@ func queueKind() *kind {
 func queueFields() []field {
 	fields := []field{{name: "name", required: true, help: "The name of the queue."}}
 	for _, s := range fsm.QueueSettings {
-		if s.Name == "delete_when_idle" { // a temporary queue belongs to its consumer
+		if s.Retired || s.Name == "delete_when_idle" { // a temporary queue belongs to its consumer
 			continue
 		}
 		f := field{name: s.Name, form: number, min: s.Min, max: s.Max, initial: s.Default}
@@ -35,9 +34,6 @@ func queueFields() []field {
 			f.form = seconds
 		case strings.HasSuffix(s.Name, "_bytes"):
 			f.form = size
-		}
-		if retired.IsSetting(s.Name) {
-			f.hidden, f.initial = true, nil
 		}
 		if s.Name == "max_retry_delay" {
 			f.initialIn = func(q object) any { return fsm.DefaultMaxRetryDelay(q.number("retry_delay")) }
@@ -64,9 +60,6 @@ func listQueues(ctx context.Context, api *client.Client) ([]object, error) {
 }
 
 func checkQueue(e *entry) error {
-	if err := checkRetired(e); err != nil {
-		return err
-	}
 	maps.DeleteFunc(e.inner("sqs_attributes"), func(_ string, v any) bool { return v == "" }) // as the API does
 	return httpd.CheckQueue(as[plan.Queue](e.object))
 }

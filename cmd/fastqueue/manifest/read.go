@@ -185,9 +185,7 @@ func (r *reader) object(e *entry, n *yaml.Node, prefix, what string, fields []fi
 		if i < 0 {
 			var known []string
 			for _, f := range fields {
-				if !f.hidden {
-					known = append(known, f.name)
-				}
+				known = append(known, f.name)
 			}
 			r.unknown(p, "a field of "+what, known)
 			continue

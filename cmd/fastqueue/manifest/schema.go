@@ -26,11 +26,7 @@ func objectSchema(fields []field, helps map[string]string) object {
 	properties, required := object{}, []string{}
 	for _, f := range fields {
 		s := f.schema(helps)
-		if f.hidden {
-			s["doNotSuggest"] = true // editors leave it out of their completions
-		} else {
-			s["description"] = cmp.Or(f.help, helps[f.name])
-		}
+		s["description"] = cmp.Or(f.help, helps[f.name])
 		if f.initial != nil {
 			s["default"] = f.initial
 		}

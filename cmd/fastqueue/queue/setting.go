@@ -15,7 +15,6 @@ import (
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/internal/input"
-	"github.com/fastqueue/fastqueue/internal/retired"
 )
 
 // settingFlag is the flag of a row in fsm.QueueSettings.
@@ -72,9 +71,6 @@ func (s *settingFlag) String() string {
 // Set implements pflag.Value.
 func (s *settingFlag) Set(text string) error {
 	value, err := s.parse(text)
-	if err == nil {
-		err = s.checkRetired(value)
-	}
 	if err != nil {
 		return err
 	}
@@ -89,16 +85,6 @@ func (s *settingFlag) Set(text string) error {
 		return fmt.Errorf("use %s to %s", s.shown(least), s.shown(s.Max))
 	}
 	s.value, s.given = value, true
-	return nil
-}
-
-func (s *settingFlag) checkRetired(value int64) error {
-	switch s.Name {
-	case "edition":
-		return retired.CheckEdition(value)
-	case "workflow":
-		return retired.CheckWorkflow(value == 1)
-	}
 	return nil
 }
 
@@ -139,13 +125,11 @@ type queueFlags struct {
 func (q *queueFlags) add(f *pflag.FlagSet, isNew bool) {
 	for _, setting := range fsm.QueueSettings {
 		s := &settingFlag{QueueSetting: setting}
-		isRetired := retired.IsSetting(s.Name)
-		if settingUsages[s.Name] == "" && !isRetired || s.Fixed && !isNew {
+		if settingUsages[s.Name] == "" || s.Fixed && !isNew {
 			continue
 		}
 		q.settings = append(q.settings, s)
 		flag := f.VarPF(s, s.flagName(), "", s.usage())
-		flag.Hidden = isRetired
 		if s.Switch {
 			flag.NoOptDefVal = "true"
 		}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/fsm"
-	"github.com/fastqueue/fastqueue/internal/retired"
 	"github.com/fastqueue/fastqueue/systemtest/fixture"
 )
 
@@ -26,6 +25,9 @@ func TestQueueSettingsHaveOneName(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, setting := range fsm.QueueSettings {
+		if setting.Retired {
+			continue
+		}
 		name, flag := setting.Name, strings.ReplaceAll(setting.Name, "_", "-")
 		if !apiFields[name] {
 			t.Errorf("setting %s: client.QueueSettings has no such field", name)
@@ -35,8 +37,8 @@ func TestQueueSettingsHaveOneName(t *testing.T) {
 			t.Errorf("setting %s: queue create and queue update need the flag --%s", name, flag)
 		}
 		field := document.Components.Schemas["NewQueue"].Value.Properties[name]
-		if isDescribed := field != nil && field.Value.Description != ""; isDescribed == retired.IsSetting(name) {
-			t.Errorf("setting %s: httpd/openapi.yaml must describe it unless it is retired", name)
+		if field == nil || field.Value.Description == "" {
+			t.Errorf("setting %s: httpd/openapi.yaml must describe it", name)
 		}
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strconv"
 	"strings"
@@ -94,11 +93,6 @@ func (o *receiveOptions) work(c *cobra.Command, api *client.Client, queues []str
 	var handlers []client.Handler
 	for _, queue := range queues {
 		handlers = append(handlers, client.Handler{Queue: queue, Job: func(ctx context.Context, d client.Delivery) error {
-			if o.keepOutput && d.Output() == io.Discard {
-				failures.add(fmt.Sprintf("message %s waits and keeps its attempts, because the cluster is too old for --keep-output: "+
-					"finish its upgrade, or leave the flag out", d.MessageID))
-				return client.RetryAfter(time.Minute, nil)
-			}
 			count.running.Add(1)
 			defer count.running.Add(-1)
 			return count.ended(run(ctx, queue, &d), isClosed(r.hurry))

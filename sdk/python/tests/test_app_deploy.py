@@ -123,11 +123,11 @@ def test_sender_logs_a_note_once(key_with, warnings):
     assert len(warnings("a.mail")) == 1 and mail.queue.details()["ready"] == 2
 
 
-def test_node_without_the_route_is_too_old(serve, monkeypatch, warnings):
+def test_worker_waits_for_an_upgrade_that_its_declarations_need(serve, monkeypatch, warnings):
     def respond(connection):
-        body = b'{"code": "not_found", "detail": "Not found.", "outcome": "not_applied"}'
+        body = b'{"code": "upgrade_unfinished", "detail": "Upgrade the nodes first.", "outcome": "not_applied"}'
         while connection.recv(1 << 16):
-            connection.sendall(b"HTTP/1.1 404 Not Found\r\nContent-Length: %d\r\n\r\n%s" % (len(body), body))
+            connection.sendall(b"HTTP/1.1 409 Conflict\r\nContent-Length: %d\r\n\r\n%s" % (len(body), body))
 
     monkeypatch.setattr(App, "_test_binding", None)
     client = Client(serve(respond))

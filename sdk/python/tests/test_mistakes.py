@@ -118,16 +118,6 @@ def test_progress_that_is_no_text_becomes_json():
     assert testing.run(lambda job: job.progress({"done": True}), 1).progress == ['{"done": true}']
 
 
-@pytest.mark.parametrize("code", ["send_in_transaction", "swallowed_retry"])
-def test_program_that_silences_what_is_now_an_error_does_not_start(monkeypatch, code):
-    monkeypatch.setenv("FASTQUEUE_SILENCE", "call_order")
-    assert App("a").name == "a" and AsyncClient()
-    monkeypatch.setenv("FASTQUEUE_SILENCE", f"call_order,{code}")
-    for start in AsyncClient, lambda: App("a"):
-        with pytest.raises(InvalidError, match=f"{code}.*remove the variable"):
-            start()
-
-
 @pytest.mark.parametrize("is_async", [False, True])
 def test_running_worker_adds_a_job_type_that_is_declared_late(fastqueue_client, is_async):
     async def double(job):

@@ -11,16 +11,6 @@ export function checkOptions(options: object, known: readonly string[]): void {
   }
 }
 
-/** Returns the options without `edition: 2` and `workflow: true`, which have no effect. Other values ask for rules that do not exist. */
-export function withoutRetired<T extends object>(options: T): T {
-  const { edition, workflow, ...others } = Object(options);
-  const advice = 'remove the option, and see "Upgrade from 0.7" in docs/upgrading.md.';
-  if (edition === 1) throw invalid(`edition 1 no longer exists: ${advice}`);
-  if (edition !== undefined && edition !== 2) throw invalid(`edition can only be 2: ${advice}`);
-  if (workflow !== undefined && workflow !== true) throw invalid(`workflow can no longer be turned off: ${advice}`);
-  return "edition" in Object(options) || "workflow" in Object(options) ? others : options;
-}
-
 export function checkNumber(name: string, value: number, least: number, most: number): number {
   if (typeof value !== "number" || !(value >= least && value <= most)) {
     throw invalid(`${name} must be a number from ${least} to ${most}, but is ${inspect(value, { depth: 0 })}.`);

@@ -7,7 +7,6 @@ import { type Connection, Queue, type QueueOptions } from "./queue.js";
 import { count, type FoundJob, find, type JobCounts, jobsWith } from "./search.js";
 import { type ClientOptions, readSettings } from "./settings.js";
 import type { Saved } from "./steps/step.js";
-import { rejectSilence } from "./warnings.js";
 
 let clients = 0;
 
@@ -22,7 +21,6 @@ export class Client {
   constructor(first?: ClientOptions | ClientOptions["url"], second?: ClientOptions) {
     const isUrl = first === undefined || typeof first === "string" || Array.isArray(first) || first instanceof URL;
     const options = (isUrl ? { url: first, ...second } : first) as ClientOptions;
-    rejectSilence();
     const settings = readSettings(options);
     const http = new Http(settings);
     this.#connection = { id: ++clients, http, combiner: new Combiner(http), settings, logger: options.logger ?? console };

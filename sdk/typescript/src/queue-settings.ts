@@ -206,16 +206,8 @@ export interface QueueSettings {
   labels?: string[];
 }
 
-/** Options that programs may still name. */
-export interface RetiredSettings {
-  /** It has no effect, so remove it. Default: none. @deprecated */
-  workflow?: boolean | undefined;
-  /** It has no effect, so remove it. Default: none. @deprecated */
-  edition?: number | undefined;
-}
-
 /** What `create` and `update` take. Other queues can be queue objects or their names. */
-export interface GivenSettings extends Omit<QueueSettings, "deadLetterQueue" | "topics">, RetiredSettings {
+export interface GivenSettings extends Omit<QueueSettings, "deadLetterQueue" | "topics"> {
   /**
    * The queue to which jobs move when they die. They are ready there, so its workers run them. If
    * that queue is full or missing, or the name is empty, they stay dead in their own queue.

@@ -1,7 +1,7 @@
 import { AsyncResource } from "node:async_hooks";
 import { onAbort } from "./abort.js";
 import type { AppJob } from "./app/declared.js";
-import { checkNumber, checkOptions, withoutRetired } from "./check.js";
+import { checkNumber, checkOptions } from "./check.js";
 import type { Compensated, WireCompensated } from "./compensated.js";
 import { Attempt, type Channel, type Task } from "./engine/attempt.js";
 import { BatchCall } from "./engine/batch-call.js";
@@ -12,7 +12,6 @@ import { toEntry, typesAttribute } from "./message.js";
 import { type Middleware, wrap } from "./middleware.js";
 import { functionOf } from "./module.js";
 import type { Queue } from "./queue.js";
-import type { RetiredSettings } from "./queue-settings.js";
 import { clusterLevel } from "./run-protocol.js";
 import { invalidStep } from "./steps/run-end.js";
 import type { Saved } from "./steps/step.js";
@@ -26,7 +25,7 @@ import { fatal } from "./verdict.js";
 import { type Warn, warnOnce } from "./warnings.js";
 
 /** Describes the job that `run` gives to the handler. */
-export interface TestRunOptions<In = unknown, Out = unknown, Sent = In, Returned = Out> extends Pick<RetiredSettings, "edition"> {
+export interface TestRunOptions<In = unknown, Out = unknown, Sent = In, Returned = Out> {
   /** Gives its name, its schemas and its option text. It gets no request. Default: a queue "test" with JSON. */
   queue?: Queue<In, Out, Sent, Returned> | undefined;
   /** Wraps the handler, as in a worker. Default: none. */
@@ -163,7 +162,7 @@ async function runJob(first: unknown, data: unknown, given: TestRunOptions, join
   const handler = declared ? await functionOf(declared.requireHandler()) : first;
   if (typeof handler !== "function")
     throw invalid("The first argument of run must be the function that runs a job. It can also be a job from app.job.");
-  checkOptions(withoutRetired(given), [...optionNames, "signals", "children", "stop", "stopBefore", "maxRestarts"]);
+  checkOptions(given, [...optionNames, "signals", "children", "stop", "stopBefore", "maxRestarts"]);
   const options: TestRunOptions = (declared?.optionsFor(data, { ifExists: "ignore", ...given }) as TestRunOptions) ?? given;
   const plain = { queue: "test", payload: new Codec("payload", false), result: new Codec("result", false) };
   const { queue, payload, result } = (declared ?? options.queue)?.parts ?? plain;

@@ -1,6 +1,5 @@
 // Logs warnings without repeating them for each job.
 
-import { invalid } from "./errors.js";
 import type { Logger } from "./settings.js";
 
 /** Of the texts with the same `once`, only the first is logged. */
@@ -49,14 +48,6 @@ export function isFirst(scope: object, key: string): boolean {
   if (keys.size >= maxRemembered) keys.clear();
   given.set(scope, keys.add(key));
   return true;
-}
-
-/** A program that relies on this setting would otherwise fail later, in production. */
-export function rejectSilence(): void {
-  if (!/\bswallowed_retry\b/.test(process.env.FASTQUEUE_SILENCE ?? "")) return;
-  throw invalid(
-    "FASTQUEUE_SILENCE cannot allow swallowed_retry. Let your middleware throw each RetryAfter again, and remove the variable.",
-  );
 }
 
 export function logWarnings(job: string, warnings: WireWarning[] | undefined, warn: Warn): void {

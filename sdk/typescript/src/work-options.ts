@@ -4,7 +4,6 @@ import type { Plan } from "./engine/protocol.js";
 import { invalid } from "./errors.js";
 import type { Middleware } from "./middleware.js";
 import { isModule, type Module, moduleUrl } from "./module.js";
-import type { RetiredSettings } from "./queue-settings.js";
 import type { Logger } from "./settings.js";
 
 /** How the jobs of one queue run. Times are seconds. */
@@ -72,9 +71,9 @@ export interface RunOptions {
 }
 
 /** The options of `queue.work`. */
-export interface WorkOptions extends HandlerOptions, RunOptions, Pick<RetiredSettings, "edition"> {}
+export interface WorkOptions extends HandlerOptions, RunOptions {}
 
-export interface WorkerOptions extends RunOptions, Pick<RetiredSettings, "edition"> {
+export interface WorkerOptions extends RunOptions {
   /** How many jobs of all queues together run at a time. Default: none, so each queue has only its own limit. */
   concurrency?: number | undefined;
   /**

@@ -1,4 +1,4 @@
-import { checkOptions, withoutRetired } from "./check.js";
+import { checkOptions } from "./check.js";
 import { type Assignment, assign, work } from "./engine/work.js";
 import { invalid } from "./errors.js";
 import type { Job } from "./job.js";
@@ -13,7 +13,7 @@ export class Worker {
   #isRunning = false;
 
   constructor(options: WorkerOptions = {}) {
-    checkOptions(withoutRetired(options), ["concurrency", "order", ...runOptionNames]);
+    checkOptions(options, ["concurrency", "order", ...runOptionNames]);
     checkWorkerOptions(options);
     this.#options = { ...options };
   }

@@ -107,8 +107,8 @@ test("a sender whose request gets lost has sent nothing, and asks again", async 
   t.expect((await order.send(1)).duplicate).toBe(false);
 });
 
-test("a node without the route is too old, and a worker waits for its upgrade", async (t) => {
-  let error = { status: 404, code: "not_found", outcome: "not_applied" };
+test("a worker waits for an upgrade that its declarations need", async (t) => {
+  let error = { status: 409, code: "upgrade_unfinished", outcome: "not_applied" };
   const { url } = await watch(t, (path) => path === "/v1/deployments" && error);
   const { app, order } = shop(undefined, { url });
   for (const call of [() => app.sync(), () => order.send(1), () => newClient({ url }).queue("a").create()]) {

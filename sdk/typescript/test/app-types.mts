@@ -25,7 +25,8 @@ app.job("loop", async (job: Job<string>) => {
   await job.restart(1);
   return job.restart(job.data);
 });
-new App("b", { edition: 2 }).job("retired", { edition: 2, workflow: true }, () => {});
+// @ts-expect-error: there is no such option
+new App("b", { edition: 2 });
 
 await bare.send();
 (await (await mail.send(doc)).result()) satisfies number;

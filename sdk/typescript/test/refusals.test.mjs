@@ -1,7 +1,7 @@
 // Programs that are put right, or refused before their effect. These tests change the environment, so they run in turn.
 
 import { afterEach, vi } from "vitest";
-import { App, Client, RetryAfter } from "../dist/index.js";
+import { App, RetryAfter } from "../dist/index.js";
 import { run } from "../dist/testing.js";
 import { newApp, nothing, working } from "./app-helpers.mjs";
 import { newQueue, until } from "./helpers.mjs";
@@ -76,13 +76,6 @@ test("middleware must not swallow a RetryAfter that would run the job again", as
   expect(await end((job) => job.step("ask", busy), swallow)).toBe("retry");
   expect(await end(busy, (_, next) => next().catch((error) => error))).toBe("retry");
   expect(await end(vi.fn().mockImplementationOnce(busy), (_, next) => next().catch(next))).toBe("done");
-});
-
-test("a program that silences swallowed_retry does not start", ({ expect }) => {
-  vi.stubEnv("FASTQUEUE_SILENCE", "shared_key");
-  expect(new App("a").name).toBe("a");
-  vi.stubEnv("FASTQUEUE_SILENCE", "shared_key, swallowed_retry");
-  for (const start of [() => new App("a"), () => new Client()]) expect(start).toThrow("throw each RetryAfter again");
 });
 
 test("the outbox refuses a database without a transaction, and accepts what it cannot judge", async ({ expect }) => {

@@ -8,5 +8,5 @@ from fastqueue import App
 from limiter_handler import handle
 
 assert fastqueue.__file__.startswith(os.environ["PYTHONPATH"]), "this is not the released library"
-app = App("released", edition=2)
+app = App("released")
 app.job(handle, name="fourth")

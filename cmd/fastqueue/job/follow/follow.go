@@ -30,9 +30,6 @@ func Job(ctx context.Context, api *client.Client, queue string, ref client.Ref, 
 	printer := outputPrinter{to: to, attempt: 1}
 	defer printer.endLine()
 	for chunk, err := range api.Output(ctx, queue, client.ByID(job.MessageID), 0) {
-		if cli.HasCode(err, client.CodeInvalid) && strings.Contains(err.Error(), "OutputAfter") {
-			err = cli.Explained(err, "the cluster is too old for --follow: finish its upgrade, or leave the flag out")
-		}
 		if err != nil {
 			return job, err
 		}

@@ -52,7 +52,7 @@ class JobHandle[Out](JobCalls[Out]):
 
         `value` is JSON of up to 256 KiB, and None by default. A retry at another node never stores it twice.
         Nor does another call with the same `idempotency_key` and value, while the cluster remembers it: 2 to 10 minutes,
-        and in a queue with `workflow` for as long as the job has the signal.
+        and for as long as the job has the signal.
         Raises NotFoundError if the job has finished, or was not sent yet.
         """
         self._queue._api.run(self._signal(name, value, idempotency_key))

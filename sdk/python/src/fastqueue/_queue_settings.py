@@ -120,14 +120,10 @@ class QueueSettings(TypedDict, total=False):
     `RedriveAllowPolicy`, `FifoThroughputLimit`, `KmsMasterKeyId`, `KmsDataKeyReusePeriodSeconds`
     and `SqsManagedSseEnabled`. An update adds or replaces the given attributes, and an empty value
     removes one. Default: none."""
-    workflow: bool
-    """Has no effect, and must be True. Default: True."""
     on_dead: str | Named
     """The queue that gets a new job for each death, with the payload and the group of the dead job,
     and with its ID, queue and error as attributes. The dead job stays, so you can still retry it.
     It cannot be combined with `dead_letter_queue`. An empty name means none. Default: none."""
-    edition: int
-    """Has no effect, and must be 2. Default: 2."""
     limiter: bool
     """Whether the queue stores nothing, and applies its limits to all queues together that name it
     in `limited_by`. Only `max_leased`, `max_leased_per_group`, `max_per_second`, `max_per_period`,

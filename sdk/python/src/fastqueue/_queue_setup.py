@@ -5,19 +5,17 @@ from collections.abc import Iterable
 from datetime import timedelta
 from typing import Any, get_args
 
-from ._errors import NotFoundError, UpgradeError, invalid
+from ._errors import invalid
 from ._message import seconds
 from ._net._calls import Api, Call
 from ._queue_settings import QueueSettings
-from ._retired_options import RETIRED_OPTIONS, check_retired
 from ._settings import check_names
 
 
 def api_fields(settings: QueueSettings, known: type = QueueSettings) -> dict[str, object]:
     """Returns the settings as the API takes them. The node checks their ranges, but would ignore a misspelt name."""
     check_names(settings, known)
-    check_retired(settings)
-    fields = {name: value for name, value in settings.items() if name not in RETIRED_OPTIONS}
+    fields = dict(settings)
     for name, value in settings.items():
         if isinstance(value, timedelta) and timedelta in get_args(known.__annotations__[name]):
             fields[name] = math.ceil(seconds(name, value))
@@ -40,13 +38,5 @@ def _names(setting: str, queues: object) -> list[str]:
 def deploy(api: Api, mode: str, **fields: object) -> Call[dict[str, Any]]:
     """Returns the changes, notes, ready queues and undeclared queues for the declarations in `fields`."""
     effect = "none" if mode == "plan" else "repeatable"
-    try:
-        response: dict[str, Any] = yield from api.request(
-            "POST", "/v1/deployments", {"mode": mode, **fields}, effect=effect, expect="changes"
-        )
-    except NotFoundError as error:
-        if error.code != "not_found":
-            raise
-        detail = "The cluster is too old for this library. Upgrade the nodes first."
-        raise UpgradeError(detail, code="upgrade_unfinished", request_id=error.request_id) from None
+    response: dict[str, Any] = yield from api.request("POST", "/v1/deployments", {"mode": mode, **fields}, effect=effect, expect="changes")
     return response

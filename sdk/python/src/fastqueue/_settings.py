@@ -11,7 +11,6 @@ from typing import ClassVar, TypedDict
 from urllib.parse import urlsplit
 
 from ._errors import FastQueueError, InvalidError, UnavailableError, invalid
-from ._retired_options import check_silenced
 
 _MAX_KEY_BYTES = 64 << 10
 _MAX_PEM_BYTES = 16 << 20
@@ -92,7 +91,6 @@ class Settings:
 
     def __init__(self, url: str | Sequence[str] | None, options: ClientOptions) -> None:
         check_names(options, ClientOptions)
-        check_silenced()
         env = os.environ
         has_own_url = bool(url) and url not in (given := env.get("FASTQUEUE_URL", ""), given.split(","))
         url = url or env.get("FASTQUEUE_URL") or "http://127.0.0.1:9080"

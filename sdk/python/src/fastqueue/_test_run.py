@@ -25,7 +25,6 @@ from ._message import SendOptions, entry, timestamp
 from ._operations import QueueCalls
 from ._outcome import is_technical
 from ._reason import decision_of, describe
-from ._retired_options import check_retired
 from ._settings import check_names
 from ._status import Compensates, StepEntry
 from ._steps._flow import REQUIRED_LEVEL, invalid_step
@@ -47,8 +46,6 @@ class RunOptions(TypedDict, total=False):
     Default: that of an App's job. Other handlers have none, so a dataclass arrives as a dict."""
     middleware: Sequence[Middleware]
     """As for a worker. Default: none."""
-    edition: int
-    """Has no effect, and must be 2. Default: 2."""
     id: str
     """The value of `job.id`, and so the base of `job.turn_id`. Default: the same ID in every run."""
     failures: Sequence[str]
@@ -209,7 +206,6 @@ def _with_declared(queue: QueueCalls[Any, Any], data: object, options: RunOption
 
 def _run_batch(declared: Any, payloads: Sequence[object], options: RunOptions, wait: Wait) -> list[Run]:
     check_names(options, RunOptions)
-    check_retired(options)
     handling = declared._handling(tuple(options.get("middleware", ()))) if isinstance(declared, TypedHandler) else None
     if not isinstance(handling, BatchHandling) or not isinstance(payloads, list | tuple | range):
         raise invalid("run_batch takes a job from @app.batch, and a list of payloads.")
@@ -230,7 +226,6 @@ def _run_batch(declared: Any, payloads: Sequence[object], options: RunOptions, w
 
 def _run[In, Out](handler: Handler[In, Out], data: object, options: RunOptions, wait: Wait) -> Run:
     check_names(options, RunOptions)
-    check_retired(options)
     watch_sessions()
     queue = options.get("queue") or (handler if isinstance(handler, QueueCalls) else None)
     options = _with_declared(queue, data, options) if queue else options

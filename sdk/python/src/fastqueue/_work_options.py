@@ -50,8 +50,6 @@ class WorkOptions(TypedDict, total=False):
     handle_signals: bool
     """Whether SIGTERM and Ctrl-C stop the worker. With False for any of its queues, the application must stop it.
     Default: True."""
-    edition: int
-    """Has no effect, and must be 2. Default: 2."""
 
 
 class WorkerOptions(TypedDict, total=False):
@@ -74,8 +72,6 @@ class WorkerOptions(TypedDict, total=False):
     until_empty: bool
     """Whether the worker ends when none of its queues has a ready or leased job.
     It does not wait for paused queues or delayed jobs, such as retries. Default: False."""
-    edition: int
-    """Has no effect, and must be 2. Default: 2."""
 
 
 def count(name: str, value: Any, most: int = 100_000) -> int:

@@ -32,7 +32,6 @@ from ._message import seconds
 from ._net._calls import log, restore_log
 from ._net._stream import MAX_SUBSCRIBERS, Stream
 from ._operations import QueueCalls
-from ._retired_options import check_retired
 from ._settings import Settings, check_names
 from ._temporary_queues import check_consumer
 from ._warnings import warn_once
@@ -77,7 +76,6 @@ class Worker:
 
     def __init__(self, **options: Unpack[WorkerOptions]) -> None:
         check_names(options, WorkerOptions)
-        check_retired(options)
         self._pool = pool_of(options)
         shared = self._pool.size if self._pool else options.get("concurrency")
         self._shared = None if shared is None else count("concurrency", shared)
@@ -107,7 +105,6 @@ class Worker:
         By default, one of its jobs runs at a time. If the worker has concurrency or processes, it can use all of those.
         """
         check_names(options, WorkOptions)
-        check_retired(options)
         if not isinstance(queue, QueueCalls) or self._has_run:
             raise invalid("Add queues from client.queue(name), before the worker runs.")
         self._assign(queue, handler, options)

@@ -1,4 +1,3 @@
-import { withoutRetired } from "../check.js";
 import type { Client } from "../client.js";
 import { BatchCall, type BatchHandler } from "../engine/batch-call.js";
 import { invalid, UnavailableError } from "../errors.js";
@@ -6,7 +5,7 @@ import type { Job } from "../job.js";
 import { SharedLifespan } from "../lifespan.js";
 import { isModule, type Module } from "../module.js";
 import type { Saved } from "../steps/step.js";
-import { rejectSilence, type Warn, warnOnce } from "../warnings.js";
+import { type Warn, warnOnce } from "../warnings.js";
 import { planOf } from "../work-options.js";
 import { batchPlanOf } from "./batches.js";
 import { boundClient, defaultClient } from "./binding.js";
@@ -48,9 +47,8 @@ export class App {
   readonly #owner: Owner;
 
   constructor(name: string, options: AppOptions = {}) {
-    rejectSilence();
     this.name = checkQueueName(name);
-    const { client, lifespan, ...defaults } = checked("App", withoutRetired(options), optionNames.app);
+    const { client, lifespan, ...defaults } = checked("App", options, optionNames.app);
     this.#client = client;
     this.#defaults = defaults;
     this.#owner = {
@@ -126,7 +124,7 @@ export class App {
     const queue = this.#queueName(name);
     const all = {
       concurrency: 2,
-      ...checked(queue, withoutRetired(given), ["size", "byGroup", ...optionNames.job], ["wait", "middleware"]),
+      ...checked(queue, given, ["size", "byGroup", ...optionNames.job], ["wait", "middleware"]),
     };
     if (typeof handler !== "function" || "processes" in all) throw invalid(`${queue}: a batch needs a function, without processes.`);
     const plan = batchPlanOf(queue, { ...this.#defaults, ...all }, this.#warner());
@@ -144,7 +142,7 @@ export class App {
   }
 
   #jobOptions(queue: string, given: JobOptions, handler: unknown): JobOptions {
-    const options = withDefaults(checked(queue, withoutRetired(given), optionNames.job), this.#defaults, handler);
+    const options = withDefaults(checked(queue, given, optionNames.job), this.#defaults, handler);
     const schemas = new Set(options.on?.flatMap((topic) => (typeof topic === "string" ? [] : [topic.schema])));
     if (options.on?.some((one) => one instanceof AppJob)) throw invalid(`${queue}: on takes topics, not jobs. Use app.topic.`);
     if (!options.payload && schemas.size > 1) throw invalid(`${queue}: its topics have different schemas. Give it the option payload.`);

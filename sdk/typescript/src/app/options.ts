@@ -75,7 +75,7 @@ export interface BatchOptions {
   middleware?: readonly [] | undefined;
 }
 
-export interface AppWorkOptions extends Omit<WorkerOptions, "edition"> {
+export interface AppWorkOptions extends WorkerOptions {
   /** The jobs to run, or their names. Default: all. */
   only?: readonly (string | { name: string })[] | undefined;
   /** Serves GET /health and GET /ready on this port of all interfaces. Default: none. */

@@ -1,7 +1,7 @@
 import { AsyncResource } from "node:async_hooks";
 import type { Worker } from "node:worker_threads";
 import { onAbort } from "../abort.js";
-import { checkOptions, withoutRetired } from "../check.js";
+import { checkOptions } from "../check.js";
 import { Children, rejectInChild } from "../children/children.js";
 import { FastQueueError, invalid, toError } from "../errors.js";
 import { type Middleware, wrap } from "../middleware.js";
@@ -73,7 +73,7 @@ export function assign(parts: QueueParts, handler: unknown, options: HandlerOpti
 
 /** @internal */
 export async function workOn(parts: QueueParts, handler: unknown, options: WorkOptions): Promise<void> {
-  checkOptions(withoutRetired(options), [...handlerOptionNames, ...runOptionNames]);
+  checkOptions(options, [...handlerOptionNames, ...runOptionNames]);
   const worker = { ...options, concurrency: undefined };
   checkWorkerOptions(worker);
   return work([assign(parts, handler, options, worker)], worker);

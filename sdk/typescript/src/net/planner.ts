@@ -1,6 +1,5 @@
 // The request with which a node compares declared queues and schedules with its cluster.
 
-import { hasCode, UpgradeError } from "../errors.js";
 import type { Http } from "./http.js";
 
 /** The body of POST /v1/deployments. */
@@ -26,13 +25,8 @@ export interface Plan {
 export async function requestPlan(http: Http, body: PlanRequest, warn: (note: string) => void): Promise<Plan> {
   // The outcome of a sender's error is about its job, which it has not sent yet.
   const isRead = body.mode === "send" || body.mode === "plan";
-  try {
-    const response = await http.call<Partial<Plan>>({ method: "POST", path: "/deployments", body, expect: "changes", isRead });
-    const plan = { changes: [], notes: [], ready: [], undeclared: [], ...response };
-    for (const note of plan.notes) warn(note);
-    return plan;
-  } catch (error) {
-    if (!hasCode(error, "not_found")) throw error;
-    throw new UpgradeError({ code: "upgrade_unfinished", detail: "The nodes are older than this library." });
-  }
+  const response = await http.call<Partial<Plan>>({ method: "POST", path: "/deployments", body, expect: "changes", isRead });
+  const plan = { changes: [], notes: [], ready: [], undeclared: [], ...response };
+  for (const note of plan.notes) warn(note);
+  return plan;
 }

@@ -19,7 +19,6 @@ from .._errors import InvalidError, invalid
 from .._job import Job
 from .._net._calls import Api
 from .._operations import checked_name
-from .._retired_options import check_silenced
 from .._worker import Worker, WorkOptions
 from . import _options
 from ._declared import Declared, JobType, Topic
@@ -64,7 +63,6 @@ class App:
         self.name = checked_name("queue or app", name)
         if "." in name:
             raise invalid(f'The name of an app has no dot, but is {name!r}. Use "-" or "_".')
-        check_silenced()
         check_types(f"App {name}", defaults, _options.OF_APP)
         if not isinstance(client, Client | AsyncClient | None):
             raise invalid(f"client must be a Client or an AsyncClient, but is a {type(client).__name__}.")

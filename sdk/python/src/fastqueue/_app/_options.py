@@ -12,7 +12,6 @@ from .._message import IfExists, Named, seconds
 from .._operations import Timeout
 from .._queue_settings import QueueSettings
 from .._queue_setup import api_fields
-from .._retired_options import check_retired
 from .._warnings import warn_once
 from .._work_options import WorkOptions, check_batch, count, pool_of, switch
 
@@ -43,7 +42,7 @@ class TopicOptions(KeyOptions, QueueSettings, total=False):
     pass
 
 
-class JobDefaults(WorkOptions, QueueSettings, total=False):  # type: ignore[misc]  # both have visibility_timeout and edition
+class JobDefaults(WorkOptions, QueueSettings, total=False):  # type: ignore[misc]  # both have visibility_timeout
     time_zone: str | tzinfo
     """The time zone of `cron`: a ZoneInfo, or a name such as "Europe/Berlin". Default: UTC."""
 
@@ -83,7 +82,6 @@ def _fits(value: Any, hint: Any) -> bool:
 
 
 def check_types(owner: str, options: Mapping[str, Any], known: Collection[str]) -> None:
-    check_retired(options)
     for name, value in options.items():
         if name not in known:
             raise invalid(f'{owner} has no option "{name}". {suggestion(name, known)}')

@@ -14,7 +14,6 @@ from .._engine._slots import STEP, Slots
 from .._errors import FastQueueError, UpgradeError, invalid, is_temporary
 from .._net._calls import Api, Call, log
 from .._net._stream import Stream
-from .._retired_options import check_retired
 from .._settings import check_names
 from .._steps._flow import waker
 from .._warnings import warn_once
@@ -34,7 +33,6 @@ class AppWorker(Worker):
     def __init__(self, app: App, only: Sequence[str] | None, health_port: int | None, overrides: WorkOptions) -> None:
         super().__init__()
         check_names(overrides, WorkOptions)
-        check_retired(overrides)
         app._check()
         self._app, self._is_ready, self._is_blocked = app, False, False
         self._port = None if health_port is None else count("health_port", health_port, 65_535)

@@ -22,7 +22,6 @@ class Dialed(NamedTuple):
     authorization: str
     asked: Moment
     time: int  # of the first frame
-    max_level: int = 0
 
 
 def discard(attempt: asyncio.Task[Dialed]) -> None:
@@ -96,4 +95,4 @@ class Dialer:
             if self._settings.authorization() == authorization:  # otherwise its file has just changed
                 raise
             return await self._attempt(address)
-        return Dialed(socket, address, authorization, asked, first["Time"], first.get("MaxLevel", 0))
+        return Dialed(socket, address, authorization, asked, first["Time"])

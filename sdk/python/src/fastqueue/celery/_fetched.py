@@ -47,7 +47,7 @@ class Fetched:
             job, tag = Job[str](queue.name, received), received["ReceiptHandle"]
             try:
                 message = as_message(channel, received)
-                outcome = end_without_run(queue, job, _envelope.read(received["Body"]))
+                outcome = end_without_run(queue, job)
             except Exception as error:
                 outcome = end_of_foreign_message(job, error)
             if outcome:

@@ -3,7 +3,6 @@ import { backoff } from "../../net/response.js";
 import type { FrameText, Receipt } from "../../net/thread/frame.js";
 import type { Subscriber } from "../../net/thread/link.js";
 import type { Member, Stream } from "../../net/thread/stream.js";
-import { clusterLevel } from "../../run-protocol.js";
 import { type Command, type Notice, type Plan, toWall } from "../protocol.js";
 import { Leases } from "./leases.js";
 import type { Pool, Sharer } from "./pool.js";
@@ -245,7 +244,7 @@ export class Consumer implements Member, Subscriber, Sharer {
     do {
       const jobs = running.splice(0, 1000);
       const handles = jobs.map((job) => job.handle);
-      const Worker = jobs.length > 0 && link.maxLevel >= clusterLevel ? workerName() : undefined;
+      const Worker = jobs.length > 0 ? workerName() : undefined;
       link.heartbeat({ QueueName: this.#plan.queue, ReceiptHandles: handles, Worker }, ({ Lost = [], Interrupt = [] }, failure) => {
         const isGone = failure?.code === "queue_not_found";
         for (const job of isGone ? jobs : Lost.map((i) => jobs[i])) {

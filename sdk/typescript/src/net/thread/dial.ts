@@ -7,8 +7,6 @@ import { networkFailure, notFastQueue, readObject, responseFailure } from "../re
 export interface Opened {
   socket: WebSocket;
   time: number;
-  /** The highest level that the node supports. */
-  maxLevel: number;
   wire: { readonly bytesRead: number };
 }
 
@@ -18,7 +16,7 @@ export function dial(url: string, session: string, authorization: string, settin
   return new Promise((resolve) => {
     const socket = new WebSocket(`${url.replace(/^http/, "ws")}/v1/stream?session=${session}`, "fastqueue.v1", {
       ...settings.tls,
-      headers: { Authorization: authorization, "FastQueue-Features": "tries, rollbacks, editions, level, raw-bodies" },
+      headers: { Authorization: authorization, "FastQueue-Features": "tries, rollbacks, level, raw-bodies" },
       perMessageDeflate: false,
     });
     const fail = (failure: Failure) => {
@@ -42,8 +40,7 @@ export function dial(url: string, session: string, authorization: string, settin
       if (!time) return fail(notFastQueue(url));
       clearTimeout(timer);
       socket.pause();
-      const maxLevel = Number(/"MaxLevel": ?(\d+)/.exec(String(data))?.[1] ?? 0);
-      resolve({ socket, time, maxLevel, wire });
+      resolve({ socket, time, wire });
     });
   });
 }

@@ -38,7 +38,6 @@ type Heard = (positions: Positions, failure: Failure | undefined) => void;
 /** One connection. Its subscriptions and heartbeats end with it. */
 export class Link {
   readonly ended: Promise<Failure>;
-  readonly maxLevel: number;
   readonly #url: string;
   readonly #socket: WebSocket;
   readonly #writes: Writes;
@@ -55,8 +54,7 @@ export class Link {
   /** Why the link takes no more operations. It closes when the earlier ones have results. */
   #leaving: Failure | undefined;
 
-  constructor({ url, socket, wire, asked, time, maxLevel }: Connection, writes: Writes, timeoutMs: number) {
-    this.maxLevel = maxLevel;
+  constructor({ url, socket, wire, asked, time }: Connection, writes: Writes, timeoutMs: number) {
     this.#url = url;
     this.#socket = socket;
     this.#wire = wire;

@@ -101,18 +101,6 @@ public final class ClientOptions {
     return this;
   }
 
-  /** Accepts only true, and has no effect. */
-  public ClientOptions appDefaults(boolean isOn) {
-    RetiredOptions.checkSwitch("appDefaults", isOn);
-    return this;
-  }
-
-  /** Accepts only 2, and has no effect. */
-  public ClientOptions edition(int edition) {
-    RetiredOptions.checkEdition(edition);
-    return this;
-  }
-
   /**
    * Runs the requests of each {@link JobQueue#create()}. A framework can so repeat them later, if
    * the cluster is down during its start. Default: none.

@@ -14,18 +14,10 @@ final class Planner {
   }
 
   static List<String> deploy(Map<String, Object> body, Function<Request, Fields> caller) {
-    try {
-      Fields response =
-          caller.apply(
-              new Request("POST", "/v1/deployments", body, Request.Effect.REPEATABLE, "changes"));
-      response.texts("notes").forEach(Log::warn);
-      return response.texts("changes");
-    } catch (FastQueueException.NotFound e) {
-      if (!e.is("not_found")) {
-        throw e;
-      }
-      throw new FastQueueException.Upgrade(
-          "The cluster is too old to set up this library's queues and schedules. Upgrade the nodes first.");
-    }
+    Fields response =
+        caller.apply(
+            new Request("POST", "/v1/deployments", body, Request.Effect.REPEATABLE, "changes"));
+    response.texts("notes").forEach(Log::warn);
+    return response.texts("changes");
   }
 }

@@ -369,18 +369,6 @@ public final class QueueSettings {
     return put("labels", List.copyOf(new TreeSet<>(List.of(names))));
   }
 
-  /** Accepts only 2, and has no effect. */
-  public QueueSettings edition(int edition) {
-    RetiredOptions.checkEdition(edition);
-    return this;
-  }
-
-  /** Accepts only true, and has no effect. */
-  public QueueSettings workflow(boolean isOn) {
-    RetiredOptions.checkSwitch("workflow", isOn);
-    return this;
-  }
-
   private QueueSettings put(String name, Object value) {
     fields.compute(name, (key, old) -> value);
     return this;

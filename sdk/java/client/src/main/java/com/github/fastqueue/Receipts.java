@@ -9,7 +9,6 @@ import java.util.function.Consumer;
 final class Receipts {
   static final double SETTLE_TIME = 300; // seconds for a delete, a return or the save of a step
 
-  private static final int DRAINING_LEVEL = 7; // from which a heartbeat can name its worker
   private static final Set<String> GONE =
       Set.of("message_not_found", "receipt_superseded", "message_not_leased");
 
@@ -59,8 +58,7 @@ final class Receipts {
   void heartbeat(List<Lease> leases, Consumer<Fields> done) {
     List<String> handles =
         leases.stream().map(lease -> lease.job.message.text("ReceiptHandle")).toList();
-    boolean isNamed = !leases.isEmpty() && session.maxLevel() >= DRAINING_LEVEL;
-    String worker = isNamed ? Json.more(Map.of("Worker", Shift.PROCESS)) : "";
+    String worker = leases.isEmpty() ? "" : Json.more(Map.of("Worker", Shift.PROCESS));
     session.heartbeat(queue + worker + Json.more(Map.of("ReceiptHandles", handles)), done);
   }
 

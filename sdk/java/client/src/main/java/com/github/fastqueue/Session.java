@@ -73,11 +73,6 @@ final class Session {
     }
   }
 
-  /** Returns the highest level that the connected node supports, or 0. */
-  int maxLevel() {
-    return link == null ? 0 : link.socket.opened.join().count("MaxLevel");
-  }
-
   boolean isConnected() {
     return link != null;
   }

@@ -29,7 +29,6 @@ final class Settings {
   private final Path certFile;
 
   Settings(ClientOptions options, Map<String, String> env) {
-    RetiredOptions.checkSilence(env);
     String urls = first(options.url, env.get("FASTQUEUE_URL"), "http://127.0.0.1:9080");
     addresses = Arrays.stream(urls.split(",", -1)).map(Settings::address).toList();
     timeout = options.timeout == null ? 10 : Checks.seconds("timeout", options.timeout);

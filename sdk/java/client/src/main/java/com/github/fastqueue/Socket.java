@@ -80,7 +80,7 @@ final class Socket implements WebSocket.Listener {
           http.newWebSocketBuilder()
               .subprotocols("fastqueue.v1")
               .header("Authorization", authorization)
-              .header("FastQueue-Features", "tries, rollbacks, editions, level, raw-bodies")
+              .header("FastQueue-Features", "tries, rollbacks, level, raw-bodies")
               .connectTimeout(Duration.ofNanos(Clock.nanos(settings.timeout)))
               .buildAsync(address, this);
     } catch (RejectedExecutionException e) {

@@ -112,12 +112,6 @@ public final class TestRun<I, O> {
     return this;
   }
 
-  /** Accepts only 2, and has no effect. */
-  public TestRun<I, O> edition(int edition) {
-    RetiredOptions.checkEdition(edition);
-    return this;
-  }
-
   /** Adds middleware, as for a worker. */
   public TestRun<I, O> middleware(Middleware middleware) {
     this.middleware.add(middleware);

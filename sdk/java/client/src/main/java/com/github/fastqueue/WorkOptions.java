@@ -89,12 +89,6 @@ public final class WorkOptions {
     return this;
   }
 
-  /** Accepts only 2, and has no effect. */
-  public WorkOptions edition(int edition) {
-    RetiredOptions.checkEdition(edition);
-    return this;
-  }
-
   /** Adds middleware around the handler. The first one is the outermost. */
   public WorkOptions middleware(Middleware middleware) {
     this.middleware.add(Objects.requireNonNull(middleware, "middleware"));

@@ -1,6 +1,5 @@
 package com.github.fastqueue;
 
-import static com.github.fastqueue.Support.assertFails;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
@@ -37,13 +36,6 @@ class DeploymentTest {
     assertEquals(List.of("work", "sync"), requests.stream().map(one -> one.text("mode")).toList());
     assertEquals(200, requests.get(0).list("queues").size());
     assertEquals(200, requests.get(1).list("schedules").size());
-  }
-
-  @Test
-  void nodeWithoutAPlannerIsTooOld() throws IOException {
-    String error = "{\"code\": \"not_found\", \"outcome\": \"not_applied\"}";
-    var queue = clientOfMock(404, error).textQueue("jobs");
-    assertFails(FastQueueException.Upgrade.class, queue::create, "Upgrade the nodes first");
   }
 
   private FastQueue clientOfMock(int status, String response) throws IOException {

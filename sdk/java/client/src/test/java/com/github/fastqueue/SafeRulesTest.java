@@ -7,39 +7,15 @@ import static com.github.fastqueue.Support.deathOf;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import com.github.fastqueue.FastQueueException.Invalid;
-import com.github.fastqueue.FastQueueException.NotFound;
 import java.math.BigDecimal;
 import java.time.DayOfWeek;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import java.util.function.IntConsumer;
 import org.junit.jupiter.api.Test;
 
 /** The defaults of queues, and the smaller rules that keep results right. */
 class SafeRulesTest extends WorkflowFixture {
-  @Test
-  void retiredOptionsHaveOneValue() {
-    List<IntConsumer> editions =
-        List.of(
-            edition -> FastQueue.create(o -> o.edition(edition)),
-            edition -> new Worker().add(jobs, (data, job) -> data, o -> o.edition(edition)),
-            edition -> TestRun.of(jobs, (data, job) -> data).edition(edition),
-            edition -> client.textQueue("new").create(s -> s.edition(edition)));
-    String step = "no longer exists: remove the option, and see \"Upgrade from 0.7\"";
-    for (IntConsumer option : editions) {
-      assertFails(Invalid.class, () -> option.accept(1), "edition 1 " + step);
-      assertFails(Invalid.class, () -> option.accept(3), "edition 3 does not exist");
-    }
-    assertFails(Invalid.class, () -> FastQueue.create(o -> o.appDefaults(false)), step);
-    assertFails(Invalid.class, () -> jobs.update(s -> s.workflow(false)), step);
-    assertFails(NotFound.class, () -> client.textQueue("new").details());
-
-    editions.forEach(option -> option.accept(2));
-    FastQueue.create(o -> o.appDefaults(true));
-    assertEquals(20L, mails.update(s -> s.workflow(true).edition(2)).details().get("max_attempts"));
-  }
-
   @Test
   void newQueuesGetTheSafeDefaultsUnlessTheyAreTemporary() {
     var details = client.textQueue("new").create().details();
@@ -76,7 +52,7 @@ class SafeRulesTest extends WorkflowFixture {
   }
 
   @Test
-  void swallowedRetryFailsTheAttemptAndCannotBeSilenced() {
+  void swallowedRetryFailsTheAttempt() {
     Handler<String, String> snoozes =
         (data, job) -> {
           throw new RetryAfter(DAY);
@@ -91,12 +67,6 @@ class SafeRulesTest extends WorkflowFixture {
         };
     var run = TestRun.of(jobs, snoozes).middleware(swallows);
     assertContains(run.run("a").error().orElseThrow().getMessage(), "swallowed_retry: ");
-    for (String code : List.of("swallowed_retry", "send_in_transaction")) {
-      System.setProperty("fastqueue.silence", "call_order, " + code);
-      assertFails(Invalid.class, FastQueue::create, code, "Upgrade from 0.7");
-    }
-    System.setProperty("fastqueue.silence", "call_order");
-    FastQueue.create();
   }
 
   @Test

@@ -35,7 +35,6 @@ abstract class WorkflowFixture {
   void stop() {
     worker.close();
     warnings.close();
-    System.clearProperty("fastqueue.silence");
   }
 
   JobHandle<String> run(Handler<String, String> handler) {

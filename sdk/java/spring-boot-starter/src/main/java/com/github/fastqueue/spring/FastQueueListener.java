@@ -97,13 +97,6 @@ public @interface FastQueueListener {
   boolean create() default false;
 
   /**
-   * Accepts only 2, and has no effect.
-   *
-   * @return 2
-   */
-  String edition() default "";
-
-  /**
    * Whether payloads and results are plain text instead of JSON. Both are then strings.
    *
    * @return true for plain text

@@ -19,8 +19,6 @@ import org.springframework.core.env.Environment;
  * @param ssl Settings for HTTPS.
  * @param listeners Settings for all listeners.
  * @param outbox Settings for sends in a transaction.
- * @param appDefaults Accepts only true, and has no effect.
- * @param edition Accepts only 2, and has no effect.
  * @param check Settings for the check before a deploy.
  * @param appName Name of the app that owns the listeners' queues. The default is
  *     spring.application.name.
@@ -37,18 +35,10 @@ public record FastQueueProperties(
     @DefaultValue Ssl ssl,
     @DefaultValue Listeners listeners,
     @DefaultValue Outbox outbox,
-    @DefaultValue("true") boolean appDefaults,
-    @DefaultValue("2") int edition,
     @DefaultValue Check check,
     String appName,
     @DefaultValue Sync sync,
     @DefaultValue Export export) {
-
-  /** Checks the properties that have only one value. */
-  public FastQueueProperties {
-    RetiredOptions.checkAppDefaults(appDefaults);
-    RetiredOptions.checkEdition(edition);
-  }
 
   /**
    * Returns null without a name. Spring's name is free text, so it counts only if it fits a tag.

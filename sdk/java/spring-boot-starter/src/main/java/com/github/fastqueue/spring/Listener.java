@@ -72,7 +72,6 @@ final class Listener {
     queue = annotation.text() ? textQueue() : jsonQueue();
     concurrency =
         parseCount("concurrency", resolveOr(annotation.concurrency(), isBatch ? "2" : "1"));
-    RetiredOptions.checkEdition(parseCount("edition", resolveOr(annotation.edition(), "2")));
     timeLimit = parseDuration("timeLimit", resolve(annotation.timeLimit()));
     newWorker(); // checks the ranges of the options
     var schedule = AnnotatedElementUtils.findMergedAnnotation(annotated, FastQueueSchedule.class);

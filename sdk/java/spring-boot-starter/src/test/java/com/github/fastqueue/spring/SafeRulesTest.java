@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Test;
 import org.springframework.beans.factory.annotation.Value;
 import org.springframework.context.annotation.Bean;
 
-/** Lossy payloads, a start without a cluster, and the options that have one value. */
+/** Lossy payloads, a start without a cluster, and unknown properties. */
 class SafeRulesTest extends Fixture {
   record Payment(long amountCents, Optional<String> giftNote, List<Line> lines) {}
 
@@ -25,13 +25,6 @@ class SafeRulesTest extends Fixture {
 
   static class Current {
     @FastQueueListener(queue = "${q}")
-    long pay(Payment payment) {
-      return payment.amountCents();
-    }
-  }
-
-  static class WithEdition {
-    @FastQueueListener(queue = "${q}-other", edition = "${edition:2}")
     long pay(Payment payment) {
       return payment.amountCents();
     }
@@ -65,29 +58,17 @@ class SafeRulesTest extends Fixture {
   }
 
   @Test
-  void retiredOptionsAndAnOwnClientChangeNothing() {
+  void ownClientCreatesQueuesWithTheSameDefaults() {
     queue.delete();
-    set("fastqueue.edition=2", "fastqueue.app-defaults=true");
-    start(OwnClient.class, Current.class, WithEdition.class);
-    var other = NODE.client().textQueue(name + "-other");
-    for (var created : List.of(queue, other)) {
-      assertThat(created.details()).containsEntry("max_attempts", 20L);
-      assertThat(created.send("{\"amountCents\": 5, \"lines\": []}").result(PATIENCE))
-          .isEqualTo("5");
-    }
+    start(OwnClient.class, Current.class);
+    assertThat(queue.details()).containsEntry("max_attempts", 20L);
+    assertThat(queue.send("{\"amountCents\": 5, \"lines\": []}").result(PATIENCE)).isEqualTo("5");
   }
 
   @Test
-  void otherValuesOfRetiredOptionsStopTheStart() {
-    String step = " no longer exists: remove the option, and see \"Upgrade from 0.7\"";
-    set("edition=1");
-    assertThat(startFails(WithEdition.class)).contains("edition 1" + step);
-    set("fastqueue.edition=1");
-    assertThat(startFails()).contains("edition 1" + step);
-    set("fastqueue.edition=3");
-    assertThat(startFails()).contains("edition 3 does not exist");
-    set("fastqueue.edition=2", "fastqueue.app-defaults=false");
-    assertThat(startFails()).contains("fastqueue.app-defaults=false" + step);
+  void unknownPropertiesStopTheStart() {
+    set("fastqueue.edition=2", "fastqueue.app-defaults=true");
+    assertThat(startFails()).contains("fastqueue.edition", "fastqueue.app-defaults", "unbound");
   }
 
   @Test

@@ -262,9 +262,7 @@ class StartTest extends Fixture {
       String json = new String(file.readAllBytes(), StandardCharsets.UTF_8);
       List<Map<String, Object>> all = JsonPath.read(json, "$.properties");
       String guide = Files.readString(Path.of(System.getProperty("fastqueue.guide")));
-      var retired = List.of("fastqueue.app-defaults", "fastqueue.edition");
       assertThat(all)
-          .filteredOn(property -> !retired.contains((String) property.get("name")))
           .hasSizeGreaterThan(9)
           .allSatisfy(property -> {
             assertThat(property).containsKey("description");

@@ -11,10 +11,8 @@ import (
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 )
 
-func TestCommandsWithEditions(t *testing.T) {
+func TestCommandsWithRollbacks(t *testing.T) {
 	runWithOwnQueues(t, map[string]func(fieldTest){
-		"flag":        fieldTest.editionFlag,
-		"file":        fieldTest.editionInAFile,
 		"too-late":    fieldTest.stopThatIsTooLate,
 		"bulk":        fieldTest.bulkStop,
 		"wrong-bulk":  fieldTest.wrongBulkStops,
@@ -22,33 +20,6 @@ func TestCommandsWithEditions(t *testing.T) {
 		"held":        fieldTest.heldJob,
 		"compensated": fieldTest.compensatedCall,
 	})
-}
-
-func (f fieldTest) editionFlag() {
-	for _, flag := range []string{"--edition=1", "--workflow=false"} {
-		f.wantFailure(cli.ExitUsage, "Upgrade from 0.7", "queue", "create", "flag.new", flag)
-		f.wantFailure(cli.ExitUsage, "Upgrade from 0.7", "queue", "update", f.name, flag)
-	}
-	f.out("queue", "create", "flag.new", "--edition", "2", "--workflow")
-	f.out("queue", "update", f.name, "--edition", "2", "--workflow")
-	for _, line := range []string{"queue show flag", "queue create --help", "queue update --help", "config show"} {
-		shown := f.out(strings.Fields(line)...)
-		if strings.Contains(shown, "edition") || strings.Contains(shown, "workflow") {
-			f.Errorf("%s shows edition or workflow: %s", line, shown)
-		}
-	}
-}
-
-func (f fieldTest) editionInAFile() {
-	for _, setting := range []string{"edition: 1", "workflow: false"} {
-		f.wantFailure(cli.ExitUsage, "Upgrade from 0.7", f.applying(`queues: [{name: $.a}, {name: $.b, `+setting+`}]`)...)
-	}
-	f.wantFailure(cli.ExitNotFound, "not found", "queue", "show", f.name+".a")
-
-	named := f.applying(`queues: [{name: $.a, edition: 2, workflow: true}]`)
-	f.out(named...)
-	f.out(append(named, "--dry-run")...) // it fails if anything would change
-	f.out(append(f.applying(`queues: [{name: $.a}]`), "--dry-run")...)
 }
 
 // checkouts runs the jobs of a queue up to a wait. Those with the body "shipped" commit first.
