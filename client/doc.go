@@ -76,5 +76,6 @@ package client
 // stream*.go and work*.go connect them to the types of the API, and work_step*.go has the steps.
 // ensure.go creates queues and sets that may exist, and caller.go makes a retry come from the same caller.
 // internal/joboutput buffers the live output of work_live_output.go, and output.go reads it.
+// internal/dial opens connections without waiting for a dead machine.
 // Package clienttest runs a job through internal/dryrun.
 // sdk/README.md maps the worker's files to those of the other libraries.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/coder/websocket"
 
+	"github.com/fastqueue/fastqueue/client/internal/dial"
 	"github.com/fastqueue/fastqueue/client/internal/retry"
 	"github.com/fastqueue/fastqueue/client/internal/stream"
 	"github.com/fastqueue/fastqueue/internal/rawframe"
@@ -76,7 +77,7 @@ func (c *Client) dialNodes(ctx context.Context, s *stream.Session, token string)
 	}
 	first, nodes, step := c.current.Load(), len(c.bases), s.Step()
 	attempts := retry.Overlap[result]{
-		First: step, Step: step, Least: nodes, Most: nodes + extraAttempts,
+		First: step, Step: step, Stagger: dial.Step, Least: nodes, Most: nodes + extraAttempts,
 		Attempt: func(i int) result {
 			node := uint32((int(first) + i) % nodes)
 			l, err := c.dial(ctx, s, node, token)

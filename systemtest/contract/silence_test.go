@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/systemtest/fixture"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
@@ -43,6 +44,37 @@ func TestSystemWorkerLeavesSilentNode(t *testing.T) {
 			s.release()
 			within(s.T, shortLease, "the job is deleted", func() bool { return s.details().MessageCount == 0 })
 			s.ranOnce("long")
+		}},
+	)
+}
+
+func TestSystemWorkerSkipsDeadMachines(t *testing.T) {
+	t.Parallel()
+	const machines = 3
+	deadURLs := func(s *scene) (urls []string) {
+		for range machines {
+			urls = append(urls, "http://"+fixture.DeadMachine(s.T).Addr().String())
+		}
+		return urls
+	}
+	runChecks(t,
+		check{name: "at its start", run: func(s *scene) {
+			s.urls = strings.Join(append(deadURLs(s), s.urls), ",")
+			s.create(client.QueueSettings{})
+			s.send("job ok")
+			s.start(options{})
+			s.prints(machines*client.DefaultTimeout, "begin job")
+		}},
+		check{name: "when it connects again", run: func(s *scene) {
+			s.urls = strings.Join(append([]string{s.urls}, deadURLs(s)...), ",")
+			s.create(client.QueueSettings{})
+			s.send("before ok")
+			s.start(options{visibility: 600}) // a tenth of this lease is longer than the timeout
+			s.leaves(0)
+			s.proxy.stop()
+			s.proxy.start()
+			s.send("after ok")
+			s.prints(2*client.DefaultTimeout, "begin after")
 		}},
 	)
 }

@@ -93,12 +93,13 @@ type driver struct {
 	ended   chan struct{}
 }
 
-func startDriver(t *testing.T, l library, url, key string, retryTimeout time.Duration) *driver {
+func startDriver(t *testing.T, l library, url, key string, retryTimeout time.Duration, env ...string) *driver {
 	d := &driver{t: t, keyFile: filepath.Join(t.TempDir(), "key"), ended: make(chan struct{})}
 	d.useKey(key)
 	cmd := exec.CommandContext(t.Context(), l.command[0], l.command[1:]...)
 	cmd.Args = append(cmd.Args, fmt.Sprint(retryTimeout.Seconds()))
 	cmd.Env = append(os.Environ(), "FASTQUEUE_URL="+url, "FASTQUEUE_API_KEY_FILE="+d.keyFile)
+	cmd.Env = append(cmd.Env, env...)
 	cmd.Stderr = t.Output()
 	in, err := cmd.StdinPipe()
 	must(t, err)

@@ -8,6 +8,7 @@ import (
 // Overlap makes attempts that can be under way together.
 type Overlap[T any] struct {
 	First, Step time.Duration // until the second attempt, and until each later one; 0: only after a failure
+	Stagger     time.Duration // a shorter time between the first Least attempts; 0: none
 	Least, Most int           // attempts; the first ones also begin after a failure
 	Attempt     func(i int) T
 	Decides     func(T) bool
@@ -20,7 +21,11 @@ func (o Overlap[T]) Run() (ended []T) {
 	var next <-chan time.Time
 	begin := func(wait time.Duration) {
 		go func(i int) { results <- o.Attempt(i) }(begun)
-		if begun, next = begun+1, nil; wait > 0 && begun < o.Most {
+		begun, next = begun+1, nil
+		if begun < o.Least && o.Stagger > 0 && (wait == 0 || o.Stagger < wait) {
+			wait = o.Stagger
+		}
+		if wait > 0 && begun < o.Most {
 			next = time.After(wait)
 		}
 	}

@@ -8,6 +8,7 @@ import { Credential, type Settings } from "../settings.js";
 import { isSameCaller } from "./caller.js";
 import { dryResponse, isDryRun } from "./dry-run.js";
 import { Lane, laneWidth } from "./lane.js";
+import { raceAgainst } from "./race.js";
 import { asOutage, backoff, isRejection, networkFailure, readObject, responseFailure } from "./response.js";
 
 /** Nodes remember an idempotency key for at least two minutes. */
@@ -41,7 +42,8 @@ export interface Call {
   signal?: AbortSignal;
 }
 
-type Attempt = { value: object } | { failure: Failure };
+/** `overtakenBy` is the index of another URL that has accepted a connection first. The request was then not sent. */
+type Attempt = { value: object } | { failure: Failure; overtakenBy?: number | undefined };
 
 /** Sends requests, and retries them at other nodes. Idle connections do not keep the process alive. */
 export class Http {
@@ -132,14 +134,21 @@ export class Http {
 
     for (let round = 0; ; round++) {
       const failures: Failure[] = [];
-      for (let i = 0, first = this.#node; i < urls.length; i++) {
-        const node = (first + i) % urls.length;
+      const untried = urls.map((_, i) => (this.#node + i) % urls.length);
+      while (untried.length > 0) {
+        let node = untried[0] as number;
         const began = performance.now();
-        if (i > 0 && began >= deadline) break;
+        if (failures.length > 0 && began >= deadline) break;
         headers.Authorization = nextAuthorization();
         const ignore = call.signal && onAbort(call.signal, () => this.#leave(node)); // the node may be frozen
         const sent = call.hiddenSince ? withFirstEntry(call.body) : body;
-        const attempt = await this.#attempt(urls[node] as string, call, headers, sent, deadline);
+        const others = untried.slice(1).map((other) => urls[other] as string);
+        let attempt = await this.#attempt(urls[node] as string, call, headers, sent, deadline, others);
+        if ("failure" in attempt && attempt.overtakenBy !== undefined) {
+          untried.push(...untried.splice(0, attempt.overtakenBy + 1)); // the slower nodes get their turn last
+          this.#node = node = untried[0] as number;
+          attempt = await this.#attempt(urls[node] as string, call, headers, sent, deadline);
+        }
         ignore?.();
         if ("value" in attempt || attempt.failure.requestId) this.#heard = performance.now();
         if ("value" in attempt) return attempt.value as T;
@@ -147,7 +156,6 @@ export class Http {
         if (call.isShared && !hasDoubt && isWrongAddress(attempt.failure) && isRejection(failure.status)) {
           if (!hasRepeated) {
             hasRepeated = true;
-            i--;
             continue;
           }
           const isStored = await this.#isStored(urls[node] as string, call, headers, deadline);
@@ -155,7 +163,6 @@ export class Http {
           if (isStored) failure.outcome = "unknown";
           else if (!call.hiddenSince) {
             call.hiddenSince = began;
-            i--;
             continue;
           }
         }
@@ -164,19 +171,18 @@ export class Http {
           doubt(call.hiddenSince);
           if (performance.now() >= deadline) throw errorOf(failure);
           call.hiddenSince = 0; // the batch is stored, and a repeat gets its results
-          i--;
           continue;
         }
         if (failure.outcome === "unknown" && !call.isRead) doubt(began);
         if (failure.status === 401 && !wasRejected && performance.now() < deadline && nextAuthorization() !== headers.Authorization) {
           wasRejected = true;
-          i--; // the file has just changed, so the same node gets another attempt
-          continue;
+          continue; // the file has just changed, so the same node gets another attempt
         }
         if (!isTemporary(failure) && !isWrongAddress(failure)) throw errorOf(failure);
         this.#leave(node);
         retryUntil = Math.min(retryUntil, performance.now() + retryMs);
         failures.push(failure);
+        untried.shift();
         if (failure.code === "overloaded") break; // all nodes forward to the same leader
       }
       const failure = mostUseful(failures);
@@ -231,7 +237,14 @@ export class Http {
     return agent;
   }
 
-  #attempt(url: string, call: Call, headers: Record<string, string>, body: string | undefined, deadline: number): Promise<Attempt> {
+  #attempt(
+    url: string,
+    call: Call,
+    headers: Record<string, string>,
+    body: string | undefined,
+    deadline: number,
+    others: readonly string[] = [],
+  ): Promise<Attempt> {
     return new Promise((resolve, reject) => {
       const isTls = url.startsWith("https:");
       const request = (isTls ? https : http).request(`${url}/v1${call.path}`, {
@@ -241,11 +254,11 @@ export class Http {
         signal: call.signal,
       });
       let isConnected = false;
-      const fail = (error: Error) => {
+      const fail = (error: Error, overtakenBy?: number) => {
         clearTimeout(timer);
         this.hearsNode = false;
         if (call.signal?.aborted) reject(error);
-        else resolve({ failure: networkFailure(url, error, isConnected) });
+        else resolve({ failure: networkFailure(url, error, isConnected), overtakenBy });
         request.destroy();
       };
       const limit = Math.min(this.#settings.timeoutMs + 1000 * (call.wait ?? 0), deadline - performance.now());
@@ -253,7 +266,9 @@ export class Http {
       request.on("error", fail);
       request.on("socket", (socket) => {
         isConnected = !socket.connecting;
-        if (!isConnected) socket.once(isTls ? "secureConnect" : "connect", () => (isConnected = true));
+        if (isConnected) return;
+        socket.once(isTls ? "secureConnect" : "connect", () => (isConnected = true));
+        if (others.length > 0) raceAgainst(socket, others, (index) => fail(new Error("another node was faster"), index));
       });
       request.on("response", (response) => {
         readObject(response).then((value) => {

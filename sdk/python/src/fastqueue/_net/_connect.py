@@ -45,7 +45,7 @@ async def open_stream(settings: Settings, address: Address, session: str, author
             max_size=64 << 20,
             logger=_quiet,
             create_connection=Recording,
-            sock=await open_socket(address.host, address.port),
+            sock=await open_socket(address),
         )
         assert isinstance(socket, Connection)
         return socket

@@ -11,6 +11,7 @@ from .._errors import AuthError, FastQueueError, is_temporary
 from .._settings import Address, Settings
 from ._connect import end_of_stream, open_stream
 from ._link_clock import Moment
+from ._race import STEP
 from ._socket import Connection
 
 _EXTRA_ATTEMPTS = 3  # a load balancer can choose a silent node again
@@ -39,7 +40,7 @@ class Dialer:
         self._node = 0  # the one after that of the latest connection
 
     async def dial(self, step: float | None) -> Dialed:
-        """Tries each node. After each step without a result, it begins another attempt alongside."""
+        """Tries each node. After a moment without a result, it begins at the next one alongside, and later after each step."""
         addresses = self._settings.addresses
         attempts: dict[asyncio.Task[Dialed], int] = {}
         ended: set[asyncio.Task[Dialed]] = set()
@@ -50,7 +51,8 @@ class Dialer:
                 if begun < len(addresses) + (0 if ended else _EXTRA_ATTEMPTS):
                     node = (self._node + begun) % len(addresses)
                     attempts[asyncio.create_task(self._attempt(addresses[node]))] = node
-                ended, _ = await asyncio.wait(attempts, timeout=step, return_when="FIRST_COMPLETED")
+                timeout = min(step or STEP, STEP) if begun + 1 < len(addresses) else step
+                ended, _ = await asyncio.wait(attempts, timeout=timeout, return_when="FIRST_COMPLETED")
                 for attempt in ended:
                     node = attempts.pop(attempt)
                     try:

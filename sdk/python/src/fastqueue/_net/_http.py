@@ -8,7 +8,7 @@ import socket
 import threading
 import weakref
 from collections import defaultdict, deque
-from collections.abc import AsyncGenerator
+from collections.abc import AsyncGenerator, Sequence
 from typing import NamedTuple
 
 import h11
@@ -17,6 +17,7 @@ from .. import _clock as time
 from .._errors import FastQueueError, invalid
 from .._settings import Address, Settings
 from ._lanes import WIDTH, Lanes
+from ._race import OvertakenError, connect
 from ._socket import open_connection
 
 _MAX_IDLE = 2 * WIDTH  # connections to one node
@@ -33,6 +34,7 @@ class Request(NamedTuple):
     headers: list[tuple[str, str]]
     body: bytes
     timeout: float
+    others: Sequence[Address] = ()  # they race against a new connection, and the first to win ends the exchange with OvertakenError
 
 
 class Response(NamedTuple):
@@ -126,7 +128,7 @@ class Connections:
     def close(self) -> None:
         _close_all(self._idle)
 
-    def exchange(self, request: Request) -> Response | FastQueueError:
+    def exchange(self, request: Request) -> Response | FastQueueError | OvertakenError:
         exchange, connection, was_sent = _Exchange(request), self._reuse(request.address), False
         deadline = time.monotonic() + request.timeout
         try:
@@ -142,7 +144,7 @@ class Connections:
             return response
         except OSError as error:
             return request.address.failure(error, was_sent=was_sent)
-        except FastQueueError as error:
+        except (FastQueueError, OvertakenError) as error:
             return error
         finally:
             if connection:
@@ -151,7 +153,9 @@ class Connections:
     def _connect(self, request: Request) -> socket.socket:
         address = request.address
         tls = self._settings.tls if address.is_tls else None
-        connection = socket.create_connection((address.host, address.port), min(request.timeout, self._settings.timeout))
+        timeout = min(request.timeout, self._settings.timeout)
+        connection = connect([address, *request.others], timeout)
+        connection.settimeout(timeout)
         connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         return tls.wrap_socket(connection, server_hostname=address.host) if tls else connection
 
@@ -216,7 +220,7 @@ class AsyncConnections:
     async def close(self) -> None:
         (await self._of_loop()).close()
 
-    async def exchange(self, request: Request) -> Response | FastQueueError:
+    async def exchange(self, request: Request) -> Response | FastQueueError | OvertakenError:
         own, address = await self._of_loop(), request.address
         exchange, connection, was_sent = _Exchange(request), own.reuse(address), False
         tls = self._settings.tls if address.is_tls else None
@@ -224,7 +228,7 @@ class AsyncConnections:
             async with asyncio.timeout(request.timeout):
                 if connection is None:
                     async with asyncio.timeout(self._settings.timeout):
-                        connection = await open_connection(address.host, address.port, tls)
+                        connection = await open_connection([address, *request.others], tls)
                 reader, writer = connection
                 was_sent = True
                 writer.write(exchange.bytes)
@@ -236,7 +240,7 @@ class AsyncConnections:
             return response
         except OSError as error:
             return address.failure(error, was_sent=was_sent)
-        except FastQueueError as error:
+        except (FastQueueError, OvertakenError) as error:
             return error
         finally:
             if connection:

@@ -1,14 +1,19 @@
-"""The sockets of streams. A forked child must not keep one, or a node would push jobs to a dead worker."""
+"""The sockets of event loops. A forked child must not keep that of a stream, or a node would push jobs to a dead worker."""
 
 import asyncio
 import os
 import socket
 import ssl
 import weakref
+from collections.abc import Sequence
+from functools import partial
+from typing import Any
 
 from websockets.asyncio.client import ClientConnection
 
+from .._settings import Address
 from .._threads import to_thread
+from ._race import OvertakenError, race
 
 _LONGEST_PING = 127  # bytes
 
@@ -25,34 +30,36 @@ class Connection(ClientConnection):
         super().data_received(data)
 
 
-async def open_socket(host: str, port: int) -> socket.socket:
-    """A socket of the event loop would be unknown to us until the end of its TLS handshake."""
-    loop, error = asyncio.get_running_loop(), OSError(f"{host} has no address")
+async def open_socket(address: Address) -> socket.socket:
+    """Connects to any IP address of a node. A socket of the event loop would be unknown to us until the end of its TLS handshake."""
+    host, port = address.host, address.port
     try:  # this needs no thread
         found = socket.getaddrinfo(host, port, type=socket.SOCK_STREAM, flags=socket.AI_NUMERICHOST)
     except socket.gaierror:
         found = await to_thread(socket.getaddrinfo, host, port, socket.AF_UNSPEC, socket.SOCK_STREAM)
-    for family, kind, protocol, _, address in found:
-        try:
-            _sockets.add(opened := socket.socket(family, kind, protocol))
-            try:
-                opened.setblocking(False)
-                await loop.sock_connect(opened, address)
-            except BaseException:
-                opened.close()
-                raise
-            return opened
-        except OSError as caught:
-            error = caught
-    raise error
+    _, opened = await race([partial(_connect, target) for target in found])
+    return opened
 
 
-async def open_connection(host: str, port: int, tls: ssl.SSLContext | None) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
-    """Like that of asyncio, which cannot look up a host name once the main thread has ended."""
+async def _connect(target: Any) -> socket.socket:
+    family, kind, protocol, _, address = target
+    _sockets.add(opened := socket.socket(family, kind, protocol))
     try:
-        return await asyncio.open_connection(host, port, ssl=tls)
-    except RuntimeError:
-        return await asyncio.open_connection(sock=await open_socket(host, port), ssl=tls, server_hostname=host if tls else None)
+        opened.setblocking(False)
+        await asyncio.get_running_loop().sock_connect(opened, address)
+    except BaseException:
+        opened.close()
+        raise
+    return opened
+
+
+async def open_connection(addresses: Sequence[Address], tls: ssl.SSLContext | None) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
+    """Connects to the first node, unless another one is faster."""
+    position, opened = await race([partial(open_socket, address) for address in addresses], ends_with_first=True)
+    if position:
+        opened.close()
+        raise OvertakenError(position)
+    return await asyncio.open_connection(sock=opened, ssl=tls, server_hostname=addresses[0].host if tls else None)
 
 
 def _leave_to_parent() -> None:

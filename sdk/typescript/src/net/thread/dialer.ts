@@ -1,6 +1,7 @@
 import { randomUUID } from "node:crypto";
 import type { Failure } from "../../errors.js";
 import type { Settings } from "../../settings.js";
+import { connectStepMs } from "../race.js";
 import { dial, type Opened } from "./dial.js";
 import { Moment } from "./link-clock.js";
 
@@ -21,7 +22,7 @@ export class Dialer {
 
   constructor(readonly settings: Settings) {}
 
-  /** Tries each node. While stepMs returns a time, another attempt begins alongside after that time. */
+  /** Tries each node, a moment after the one before. While stepMs returns a time, further attempts begin alongside after that time. */
   dial(authorization: string, stepMs: () => number | undefined): Promise<Connection | Failure[]> {
     const { urls } = this.settings;
     const first = this.#node;
@@ -39,7 +40,8 @@ export class Dialer {
         const node = (first + begun++) % urls.length;
         const url = urls[node] as string;
         clearTimeout(timer);
-        if (stepMs() && begun < urls.length + extraAttempts) timer = setTimeout(() => stepMs() && attempt().catch(reject), stepMs());
+        if (begun < urls.length) timer = setTimeout(() => attempt().catch(reject), Math.min(connectStepMs, stepMs() ?? Infinity));
+        else if (stepMs() && begun < urls.length + extraAttempts) timer = setTimeout(() => stepMs() && attempt().catch(reject), stepMs());
         const asked = new Moment();
         const dialed = await dial(url, this.#session, authorization, this.settings);
         if ("socket" in dialed) {

@@ -7,10 +7,12 @@ import java.net.URI;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 import java.util.function.Supplier;
+import java.util.stream.IntStream;
 
 /** The attempts of one request, which keep the producer contract. One thread runs it at a time. */
 final class Call {
@@ -88,8 +90,10 @@ final class Call {
   }
 
   private Fields tryEachNode(List<FastQueueException> errors) throws InterruptedException {
-    int size = settings.addresses.size();
-    for (int node = api.node.get(); errors.size() < size; ) {
+    var untried = new ArrayList<>(IntStream.range(0, settings.addresses.size()).boxed().toList());
+    Collections.rotate(untried, -api.node.get());
+    while (!untried.isEmpty()) {
+      int node = chooseNode(untried);
       authorization = nextAuthorization();
       double began = Clock.now();
       try {
@@ -129,7 +133,7 @@ final class Call {
         }
         errors.add(error);
         api.leaveNode(node);
-        node = (node + 1) % size;
+        untried.removeFirst();
         // The other nodes would pass it to the same busy leader.
         boolean isBusy =
             error.retryAfter > 0 && !error.requestId.isEmpty() && !error.is("no_leader");
@@ -139,6 +143,19 @@ final class Call {
       }
     }
     return null;
+  }
+
+  /** Moves the node for the next attempt to the front. Slower ones get their turn last. */
+  private int chooseNode(List<Integer> untried) throws InterruptedException {
+    int first = untried.getFirst();
+    try {
+      Collections.rotate(untried, -api.race.winner(untried));
+    } catch (InterruptedException e) { // the caller has given up, maybe on a dead machine
+      api.leaveNode(first);
+      throw e;
+    }
+    api.node.compareAndSet(first, untried.getFirst());
+    return untried.getFirst();
   }
 
   /** Returns an error with the outcome of all attempts so far. */
@@ -215,12 +232,14 @@ final class Call {
       response = settings.transport.send(builder, seconds);
     } catch (IOException e) {
       api.hearsNode = false;
+      api.race.note(node, false);
       throw Errors.ofConnection(url, e, true);
     } catch (InterruptedException e) { // the caller has given up, maybe on a frozen node
       api.leaveNode(node);
       doubt(began);
       throw e;
     }
+    api.race.note(node, true);
     api.hearsNode = response.headers().firstValue("X-Request-Id").isPresent();
     int status = response.statusCode();
     Fields fields = status / 100 == 2 ? Fields.parse(status == 204 ? "{}" : response.body()) : null;

@@ -33,7 +33,8 @@ final class Dialer {
   }
 
   /**
-   * Tries each node, once or until it succeeds. After each step, another attempt begins alongside.
+   * Tries each node, once or until it succeeds. Each begins a moment after the one before, and
+   * further attempts begin after each step.
    */
   @SuppressWarnings("FutureReturnValueIgnored") // the callback cannot fail
   CompletableFuture<Socket> dial(double step, boolean untilSuccess) {
@@ -77,8 +78,9 @@ final class Dialer {
           attempts.put(attempt((next + begun) % size, results), (next + begun) % size);
           lastBegin = Clock.now();
         }
+        double wait = begun + 1 < size ? Math.min(step, ConnectRace.STEP) : step;
         ended =
-            results.poll(Clock.nanos(Math.min(step, 2 * settings.timeout)), TimeUnit.NANOSECONDS);
+            results.poll(Clock.nanos(Math.min(wait, 2 * settings.timeout)), TimeUnit.NANOSECONDS);
         if (ended == null && Clock.now() > lastBegin + 2 * settings.timeout) {
           // Each attempt has a timeout, but a full heap can swallow the callback that reports it.
           throw Errors.noResponse("No attempt to connect has ended in time.");
