@@ -23,12 +23,12 @@ def dead_port():
 
 @pytest.fixture
 def resolve(monkeypatch):
-    """Returns a function that gives the name "nodes" some ports of loopback as its addresses."""
+    """Returns a function that gives localhost some ports as its addresses."""
     real = socket.getaddrinfo
 
     def use(*ports):
         def lookup(host, port, family=0, type=0, proto=0, flags=0):
-            if host != "nodes" or flags & socket.AI_NUMERICHOST:
+            if host != "localhost" or flags & socket.AI_NUMERICHOST:
                 return real(host, port, family, type, proto, flags)
             return [real("127.0.0.1", one, type=socket.SOCK_STREAM)[0] for one in ports]
 
@@ -40,9 +40,9 @@ def resolve(monkeypatch):
 def test_name_with_dead_addresses(fastqueue_node, queue, dead_port, no_node, resolve):
     resolve(dead_port, urlsplit(no_node).port, dead_port, urlsplit(fastqueue_node.url).port)
     options = {"api_key": fastqueue_node.api_key, "timeout": 5, "retry_timeout": 0}
-    blocking = Client("http://nodes", **options).queue(queue.name)
+    blocking = Client("http://localhost", **options).queue(queue.name)
     blocking.send("blocking")
-    asyncio.run(AsyncClient("http://nodes", **options).queue(queue.name).send("async"))
+    asyncio.run(AsyncClient("http://localhost", **options).queue(queue.name).send("async"))
     seen = []
     blocking.work(lambda job: seen.append(job.data), until_empty=True, handle_signals=False)
     assert sorted(seen) == ["async", "blocking"]
