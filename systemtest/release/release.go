@@ -27,17 +27,18 @@ const (
 	Level4  = "4f776c21" // version 0.5: cluster level 4, quotas, stops, the tags of App
 	Level5  = "50bb336c" // version 0.6: cluster level 5, compensations, pauses by jobs
 	Level6  = "cff73456" // version 0.7: cluster level 6, editions, limiters
+	Level7  = "07be6972" // version 0.8: cluster level 7, live output, labels, claims, schedules of customers
 
 	// Latest can run in one cluster with the working tree.
-	Latest = Level6
+	Latest = Level7
 )
 
 // Commits lists all releases, the oldest first.
-var Commits = []string{Schema2, Level1, Level2, Level3, Level4, Level5, Level6}
+var Commits = []string{Schema2, Level1, Level2, Level3, Level4, Level5, Level6, Level7}
 
 // Versions has the version number of each release.
 var Versions = map[string]string{
-	Schema2: "0.1", Level1: "0.2", Level2: "0.3", Level3: "0.4", Level4: "0.5", Level5: "0.6", Level6: "0.7",
+	Schema2: "0.1", Level1: "0.2", Level2: "0.3", Level3: "0.4", Level4: "0.5", Level5: "0.6", Level6: "0.7", Level7: "0.8",
 }
 
 // Source returns a directory with the files of a commit. The caller must not change them.
