@@ -39,6 +39,8 @@ func TestSystemReleasedAlerts(t *testing.T) {
 	s.create("failing", client.QueueSettings{})
 	id := s.send("failing", client.Message{Body: "dies"}).MessageID
 	s.returnJob("failing", client.ByID(id), client.ReturnOptions{Dead: true})
+	s.create("digests", client.QueueSettings{MaxSchedules: 1}) // its schedule is not late
+	must(t, s.scheduleFor("digests", "ada", leapDay, ""))
 	want := facts{
 		"FastQueueQuotaMarkedFull for the cluster": true,
 		"FastQueueQueueNearLimit for full":         true,

@@ -4,7 +4,6 @@ package compatibility
 
 import (
 	"os/exec"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -85,15 +84,9 @@ func (a *sharedApp) beginOrders() {
 	equal(a.t, a.name+": the order has begun", slices.Contains(a.effects, "charge lamp\n"), true)
 }
 
-var storesWorkflow = regexp.MustCompile(`(workflow:? false -> true|set workflow to true)\n$`)
-
 func (a *sharedApp) finishOrders() {
 	t, queue, order := a.t, a.name+".checkout", client.ByKey("lamp")
-	// After a rollback, the library of 0.7 stores workflow once. Edition 2 already includes it.
-	changes := slices.DeleteFunc(a.run(a.second, "sync"), func(change string) bool {
-		return a.name == "rollback" && storesWorkflow.MatchString(change)
-	})
-	equal(t, a.name+": changes of the other version", strings.Join(changes, ""), "")
+	equal(t, a.name+": changes of the other version", a.run(a.second, "sync"), nil)
 	equal(t, a.name+": ID of a repeated order", a.run(a.second, "send")[0], a.ids[0])
 	get(a.api.Signal(t.Context(), queue, order, "approval", `"ada"`))(t)
 	a.effects = append(a.effects, a.run(a.second, "work")...)

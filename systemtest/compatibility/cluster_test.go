@@ -67,6 +67,9 @@ func (c *cluster) hasLevel5Data() bool { return releasedSince(c.origin, release.
 // hasLevel6Data reports whether the cluster has had editions and limiters from its start.
 func (c *cluster) hasLevel6Data() bool { return releasedSince(c.origin, release.Level6) }
 
+// hasLevel7Data reports whether the cluster has had output, labels, claims and customer schedules from its start.
+func (c *cluster) hasLevel7Data() bool { return releasedSince(c.origin, release.Level7) }
+
 func (c *cluster) level() uint32 { return get(c.admin().ClusterNow(c.t.Context()))(c.t).Level }
 
 // connect returns a client for all nodes.

@@ -3,7 +3,6 @@
 package compatibility
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -28,6 +27,7 @@ var choices = []string{
 	"queue list --output=table --output=json",
 	"peek --state=delayed --state=ready --state=leased --state=dead --state=any",
 	"peek --state=done --state=cancelled --state=expired --state=finished",
+	"find --state=open --state=finished --state=dead",
 	"send --if-exists=ignore --if-exists=replace --if-exists=update --if-exists=once --if-exists=signal",
 }
 
@@ -173,10 +173,6 @@ func (c *cli) lostIn(other *cli, path []string) (lost []string) {
 	return lost
 }
 
-// hiddenSettings has a value for each setting that has no default, and that today's program accepts
-// without listing it.
-var hiddenSettings = map[string]string{"edition": "2", "workflow": "true"}
-
 // A setting is a key of the configuration file, and a variable.
 func TestSystemQuickSettings(t *testing.T) {
 	t.Parallel()
@@ -190,7 +186,7 @@ func TestSystemQuickSettings(t *testing.T) {
 			continue
 		}
 		file := filepath.Join(t.TempDir(), "config.yaml")
-		must(t, os.WriteFile(file, fmt.Appendf(nil, "%s: %q\n", name, cmp.Or(value, hiddenSettings[name])), 0o600))
+		must(t, os.WriteFile(file, fmt.Appendf(nil, "%s: %q\n", name, value), 0o600))
 		if out, err := command(t, today, "config", "show", "--config", file).CombinedOutput(); err != nil {
 			lost = append(lost, fmt.Sprintf("setting %s, %s", name, out))
 		}

@@ -41,6 +41,9 @@ func (c *cluster) contents() facts {
 			continue
 		}
 		read(http.MethodGet, "/v1/queues/"+name+"/groups", "")
+		if limit, _ := q.(map[string]any)["max_schedules"].(float64); limit > 0 {
+			read(http.MethodGet, "/v1/queues/"+name+"/schedules", "")
+		}
 		page := read(http.MethodPost, "/v1/queue/"+name, `{"Action": "PeekMessage", "Filter": {"State": "any"}, "MaxNumberOfMessages": 100}`)
 		for _, item := range page["Messages"].([]any) {
 			// Only a peek at a single job shows its step records.
@@ -114,37 +117,29 @@ func (f facts) onlyFieldsOf(other facts) facts {
 	return kept
 }
 
-// aliasOfUser matches the fields of a user that older releases derived from its permissions and API keys.
-var aliasOfUser = regexp.MustCompile(`^/v1/auth/users \.users\[[^]]*\]\.(role|api_keys) = `)
+// onlyInOlderReleases matches what only older releases show: the fields of a user that they derived from its permissions and API
+// keys, and a queue's edition 1.
+var onlyInOlderReleases = regexp.MustCompile(`^/v1/auth/users \.users\[[^]]*\]\.(role|api_keys) = |\.queues\[[^]]*\]\.edition = 1$`)
 
-// withSafeRules returns the contents that level 7 must make of these.
-func (f facts) withSafeRules() facts {
-	raised := facts{}
-	for fact := range f {
-		queue, isOld := strings.CutSuffix(fact, "].edition = 1")
-		if isOld && !f[queue+"].topic = true"] && !f[queue+"].limiter = true"] {
-			fact = queue + "].edition = 2"
-		}
-		raised[fact] = true
-	}
-	return raised
-}
-
-var timeOfState = regexp.MustCompile(`^(.*)\.(Since|Until) = `)
-
-// isTimeOfKeyCheck reports whether a fact is a time of a job that awaits its key. Such a job looks again each minute, which renews both times.
-func (f facts) isTimeOfKeyCheck(fact string) bool {
-	job := timeOfState.FindStringSubmatch(fact)
-	return job != nil && f[job[1]+".Progress = waits until the earlier job with its key has finished or is undone"]
-}
+var (
+	timeOfState = regexp.MustCompile(`^(.*)\.(Since|Until) = `)
+	awaitsKey   = regexp.MustCompile(`^(.*)\.Progress = waits (until the earlier job with its key|for the result of job)`)
+)
 
 // requireContents ends the test unless the cluster still has all of its earlier contents.
 func (c *cluster) requireContents(when string, before facts) {
 	c.t.Helper()
-	if c.level() >= 7 {
-		before = before.withSafeRules()
+	// A job that awaits its key looks again each minute, which renews both of its times.
+	waiting := facts{}
+	for fact := range before {
+		if job := awaitsKey.FindStringSubmatch(fact); job != nil {
+			waiting[job[1]] = true
+		}
 	}
-	mayChange := func(fact string) bool { return aliasOfUser.MatchString(fact) || before.isTimeOfKeyCheck(fact) }
+	mayChange := func(fact string) bool {
+		job := timeOfState.FindStringSubmatch(fact)
+		return onlyInOlderReleases.MatchString(fact) || job != nil && waiting[job[1]]
+	}
 	if lost := slices.DeleteFunc(before.without(c.contents()), mayChange); len(lost) > 0 {
 		c.t.Fatalf("%s, %d stored values are lost or changed, such as:\n%s", when, len(lost), strings.Join(lost[:min(len(lost), 20)], "\n"))
 	}

@@ -126,12 +126,8 @@ func deployBesideRelease(a deployedApp) {
 		_, err := a.node.admin().Schedule(t.Context(), "release.report")
 		return err
 	})
-	want := syncedVersion2
-	if a.language == "java" { // the old starter has not recorded that the code owns this subscription
-		want = want.with(deployedState{"embed topics": "[saved]"})
-	}
 	a.run("sync", "2")
-	a.requireState("after the sync", want)
+	a.requireState("after the sync", syncedVersion2)
 	a.run("send", "2")
 	waitForLines(first, "handled job", 1)
 	must(t, first.cmd.Process.Kill())
@@ -139,7 +135,7 @@ func deployBesideRelease(a deployedApp) {
 	old.run("send", "1")
 	restarted := old.start("work", "1")
 	waitForLines(restarted, "handled job", 1)
-	a.requireState("after the start of old programs", want)
+	a.requireState("after the start of old programs", syncedVersion2)
 	waitForLines(a.start("work", "2"), "handled event", 2)
 }
 

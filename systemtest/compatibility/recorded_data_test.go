@@ -19,8 +19,8 @@ import (
 // today's node starts at the moment when the recording ended.
 
 // recordedAt is when each recording begins. It is long past, so a check that depends on the real
-// time fails at once, and not on a later day.
-var recordedAt = time.Date(2026, time.January, 1, 12, 0, 0, 0, time.UTC)
+// time fails at once, and not on a later day. A schedule is due at the next full minute.
+var recordedAt = time.Date(2026, time.January, 1, 11, 59, 30, 0, time.UTC)
 
 // The files in the archive of a recording.
 const (
@@ -87,7 +87,8 @@ func recordData(t *testing.T, commit, logStore string) []byte {
 	c.stop(c.Nodes...) // writes the state to disk
 	c.start(c.Binary, c.Nodes...)
 	flushed.level2.thinBlocks()
-	logged := c.newStock("logged") // after a kill, only the Raft log has it
+	logged := c.newStock("logged")   // after a kill, only the Raft log has it
+	logged.level7.waitUntilOverdue() // so that no later test waits for it
 	data := recordedData{
 		Level: c.level(), Contents: c.contents(),
 		Handles: map[string]json.RawMessage{

@@ -32,6 +32,9 @@ func (s *stock) handles() map[string]any {
 	if s.level6 != nil {
 		all["level 6"] = &s.level6.ids
 	}
+	if s.level7 != nil {
+		all["level 7"], all["receipts of level 7"] = &s.level7.ids, &s.level7.receipts
+	}
 	return all
 }
 
@@ -52,6 +55,9 @@ func (c *cluster) recordedStock(name string, handles json.RawMessage) *stock {
 	}
 	if c.hasLevel6Data() {
 		s.level6 = emptyLevel6Stock(s)
+	}
+	if c.hasLevel7Data() {
+		s.level7 = emptyLevel7Stock(s)
 	}
 	var values map[string]json.RawMessage
 	must(c.t, json.Unmarshal(handles, &values))

@@ -98,7 +98,7 @@ func (s *level2Stock) useBlocks() {
 }
 
 // finish runs the next job of a queue.
-func (s *level2Stock) finish(queue, body, result string) {
+func (s *stock) finish(queue, body, result string) {
 	s.t.Helper()
 	must(s.t, s.api.DeleteWithResult(s.t.Context(), s.n(queue), s.receive(queue, body)[0].ReceiptHandle, result))
 }

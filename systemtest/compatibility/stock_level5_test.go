@@ -134,7 +134,7 @@ func (s *level5Stock) useBorrowedBytes() {
 }
 
 // handOn finishes the next job of a queue with a follow-up job.
-func (s *level5Stock) handOn(from, body, to, nextBody string) error {
+func (s *stock) handOn(from, body, to, nextBody string) error {
 	s.t.Helper()
 	next := client.FollowUp{Queue: s.n(to), Message: client.Message{Body: nextBody}}
 	return s.api.Delete(s.t.Context(), s.n(from), s.receive(from, body)[0].ReceiptHandle, next)

@@ -7,10 +7,11 @@ import (
 	"net/http"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/systemtest/release"
 )
 
-// level6Stock is the part of a stock that needs level 6. The workflows in its queue "orders" have
-// begun with edition 2, and those in "old-orders" with edition 1.
+// level6Stock is the part of a stock that needs level 6. Only the recording of 0.7 has the queue
+// "old-orders", whose two waiting workflows have begun with edition 1.
 type level6Stock struct {
 	*stock
 	orders, oldOrders *sagaStock
@@ -28,7 +29,6 @@ func emptyLevel6Stock(base *stock) *level6Stock {
 func newLevel6Stock(base *stock) *level6Stock {
 	s := emptyLevel6Stock(base)
 	s.storeOrders()
-	s.storeOldOrders()
 	s.storeGroupLimiter()
 	s.storeRateLimiter()
 	s.storeRepairs()
@@ -38,7 +38,9 @@ func newLevel6Stock(base *stock) *level6Stock {
 // useData checks what also survives a restore.
 func (s *level6Stock) useData() {
 	s.useOrders()
-	s.useOldOrders()
+	if s.c.origin == release.Level6 {
+		s.useOldOrders()
+	}
 	s.useGroupLimiter()
 	s.useRateLimiter()
 	s.useRepairs()
@@ -83,7 +85,7 @@ func (s *sagaStock) ship(job sagaJob) {
 // for the compensation of the order that it replaces.
 func (s *level6Stock) storeOrders() {
 	s.create("undo", client.QueueSettings{VisibilityTimeout: hour})
-	s.createWith("orders", fields{"edition": 2, "keep_finished": hour})
+	s.createWith("orders", fields{"edition": 2, "workflow": true, "keep_finished": hour}) // as a library of 0.8 can
 	s.orders.awaitDecision(s.orders.chargeOrder("waiting"))
 	s.orders.failPacking(s.orders.chargeOrder("outage"))
 	s.orders.awaitDecision(s.orders.chargeOrder("withdrawn"))
@@ -116,14 +118,7 @@ func (s *level6Stock) useOrders() {
 	equal(s.t, "unfinished orders", s.details("orders").MessageCount, 0)
 }
 
-// storeOldOrders leaves two waiting orders.
-func (s *level6Stock) storeOldOrders() {
-	s.createWith("old-orders", fields{"edition": 1, "workflow": true, "keep_finished": hour})
-	s.oldOrders.awaitDecision(s.oldOrders.chargeOrder("lucky"))
-	s.oldOrders.awaitDecision(s.oldOrders.chargeOrder("unlucky"))
-}
-
-// useOldOrders ships one order. The other one meets an outage, which refunds it only at level 6.
+// useOldOrders ships one order. The other one meets an outage, and follows today's rules.
 func (s *level6Stock) useOldOrders() {
 	approve := func(key string) sagaJob {
 		s.oldOrders.signal(key, "approve")
@@ -131,10 +126,6 @@ func (s *level6Stock) useOldOrders() {
 	}
 	s.oldOrders.ship(approve("lucky"))
 	s.oldOrders.failPacking(approve("unlucky"))
-	if s.c.level() == 6 {
-		s.receive("undo", "refund unlucky")
-		return
-	}
 	s.receiveNothing("undo", "an outage is no reason for a refund")
 	equal(s.t, "dead orders", s.details("old-orders").Dead, 1)
 }

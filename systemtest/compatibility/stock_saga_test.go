@@ -23,8 +23,9 @@ const sagaQueue = "sagas"
 type fields = map[string]any
 
 type stepTry struct {
-	Name  string
-	Count int
+	Name      string
+	Count     int
+	Cancelled bool
 }
 
 // sagaJob is a delivery.
@@ -63,7 +64,7 @@ func (s *sagaStock) storeStops() {
 	s.awaitDecision(s.begin("refunding"))
 	s.stop("refunding")
 	job := s.lease("refunding", firstRecord, stopRecord)
-	s.act("ChangeMessageVisibility", job, fields{"VisibilityTimeout": hour, "Try": stepTry{"refund", 1}})
+	s.act("ChangeMessageVisibility", job, fields{"VisibilityTimeout": hour, "Try": fields{"Name": "refund", "Count": 1}})
 	s.awaitDecision(job)
 
 	s.awaitDecision(s.begin("stopped"))
@@ -82,7 +83,7 @@ func (s *sagaStock) finishStops() {
 	s.stop("refunding") // a second stop changes nothing
 	s.signal("refunding", "reject")
 	job := s.lease("refunding", firstRecord, stopRecord, "signal reject: 1")
-	equal(s.t, "tries of a refund", job.Tries, []stepTry{{"refund", 1}})
+	equal(s.t, "tries of a refund", job.Tries, []stepTry{{Name: "refund", Count: 1}})
 	s.act("ReturnMessage", job, fields{"Stopped": true})
 
 	for _, key := range []string{"stoppable", "pending", "refunding", "stopped"} {
@@ -193,6 +194,8 @@ func (s *sagaStock) post(request fields) string {
 			r.Header.Set("FastQueue-Features", "tries, rollbacks")
 		case "orders", "old-orders":
 			r.Header.Set("FastQueue-Features", "tries, rollbacks, editions")
+		case "replays", "payments", "ledger":
+			r.Header.Set("FastQueue-Features", "tries, rollbacks, editions, level")
 		}
 		return r
 	})

@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"iter"
 	"net/http"
 	"reflect"
 	"slices"
@@ -52,6 +53,7 @@ type stock struct {
 	level4 *level4Stock // nil: the release is older
 	level5 *level5Stock // nil: the release is older
 	level6 *level6Stock // nil: the release is older
+	level7 *level7Stock // nil: the release is older
 }
 
 func (c *cluster) emptyStock(name string) *stock {
@@ -82,6 +84,9 @@ func (c *cluster) newStock(name string) *stock {
 	if c.hasLevel6Data() {
 		s.level6 = newLevel6Stock(s)
 	}
+	if c.hasLevel7Data() {
+		s.level7 = newLevel7Stock(s)
+	}
 	return s
 }
 
@@ -103,15 +108,20 @@ func (s *stock) retryTimeouts(what string, request func() error) {
 	}))
 }
 
-func (s *stock) storeCredentials() {
-	ctx := s.t.Context()
+func (s *stock) register(user, password string, can ...string) {
+	s.t.Helper()
 	s.retryTimeouts("the registration", func() error {
-		err := s.api.Register(ctx, s.n("ada"), "her first password", "look *")
+		err := s.api.Register(s.t.Context(), s.n(user), password, can...)
 		if codeOf(err) == client.CodeUserExists { // an attempt has succeeded after its timeout
 			return nil
 		}
 		return err
 	})
+}
+
+func (s *stock) storeCredentials() {
+	ctx := s.t.Context()
+	s.register("ada", "her first password", "look *")
 	s.retryTimeouts("the change of a password", func() error {
 		return s.api.ResetPassword(ctx, s.n("ada"), userPassword)
 	})
@@ -313,6 +323,16 @@ func get[T any](value T, err error) func(*testing.T) T {
 		must(t, err)
 		return value
 	}
+}
+
+// collect returns the values of a list, or ends the test.
+func collect[T any](t *testing.T, list iter.Seq2[T, error]) (all []T) {
+	t.Helper()
+	for value, err := range list {
+		must(t, err)
+		all = append(all, value)
+	}
+	return all
 }
 
 func equal[T any](t *testing.T, what string, got, want T) {

@@ -18,6 +18,9 @@ func (s *stock) use() {
 	if s.level2 != nil {
 		s.level2.useSession()
 	}
+	if s.level7 != nil {
+		s.level7.useReceipts()
+	}
 	s.useRestored()
 }
 
@@ -44,6 +47,9 @@ func (s *stock) useRestored() {
 	}
 	if s.level6 != nil {
 		s.level6.useData()
+	}
+	if s.level7 != nil {
+		s.level7.useData()
 	}
 }
 

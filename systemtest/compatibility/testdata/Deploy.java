@@ -22,12 +22,12 @@ class Deploy {
     if (action.equals("create")) {
       FastQueue.create().queue(name + ".plain", String.class).create();
     } else if (action.equals("send")) {
-      var client = FastQueue.create(o -> o.edition(2));
+      var client = FastQueue.create();
       client.queue(name + ".saved", String.class).send("event");
       client.queue(name + ".embed", String.class).send("job");
     } else {
       String common =
-          "--logging.level.root=WARN --spring.main.banner-mode=off --fastqueue.edition=2";
+          "--logging.level.root=WARN --spring.main.banner-mode=off";
       String own =
           switch (action) {
             case "sync" -> " --fastqueue.sync.enabled=true";

@@ -18,7 +18,7 @@ type (
 	cronOptions = app.Options[app.None]
 )
 
-var docs = app.New(os.Args[1], app.Defaults{Edition: 2})
+var docs = app.New(os.Args[1])
 
 func handle(_ context.Context, _ client.Delivery, text string) (app.None, error) {
 	_, err := fmt.Println("handled", text)

@@ -3,7 +3,7 @@
 const [library, name, action, version] = process.argv.slice(2);
 const { App, Client } = await import(library);
 
-const app = new App(name, { edition: 2 });
+const app = new App(name);
 const handle = (job) => console.log(`handled ${job.data}`);
 const nothing = () => {};
 let saved;

@@ -7,7 +7,7 @@ import sys
 from fastqueue import App, Client, Dead, Job
 
 name, action, version = sys.argv[1:]
-app = App(name, edition=2)
+app = App(name)
 
 
 def say(line: str) -> None:

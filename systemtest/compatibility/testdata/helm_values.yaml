@@ -1,4 +1,4 @@
-# Values for the chart of 0.7, by name. Its tests and its guide pass most of them with --set.
+# Values for the chart of 0.8, by name. Its tests and its guide pass most of them with --set.
 five nodes: "replicas: 5"
 removed nodes: "{replicas: 3, removedNodes: [fastqueue-3, fastqueue-4]}"
 one machine: "spread: {machines: preferred}"
@@ -25,19 +25,26 @@ restore of a standby: |
   existingSecret: own
   restore: {existingClaim: data-fastqueue-standby-0, source: /source/node, paused: true}
 number as a tag: "config: {queues: [{name: emails, tags: {tier: 1}}]}"
-quotas and workflows: |
+quotas and notices: |
   config:
     quotas: [{prefix: ads., max_bytes: 5GiB, max_objects: 100}]
-    queues: [{name: ads.alerts}, {name: ads.orders, workflow: true, on_dead: ads.alerts}]
+    queues: [{name: ads.alerts}, {name: ads.orders, on_dead: ads.alerts}]
 traefik: |
   ingress: {enabled: true, host: queue.example, controller: traefik}
   trustedProxies: [10.1.0.0/16]
 other ingress controller: |
   ingress: {enabled: true, host: queue.example, controller: other}
   trustedProxies: [10.1.0.0/16]
-editions and limiters: |
+limiters: |
   config:
     queues:
       - {name: provider, limiter: true, max_per_second: 10}
-      - {name: orders, edition: 2, limited_by: provider}
+      - {name: orders, limited_by: provider}
 relay: "relay: {existingSecret: relay, replicas: 3, table: outbox, allowCancel: true, podLabels: {mesh: joined}}"
+files of the relay: |
+  relay:
+    existingSecret: relay
+    volumes: [{name: database, secret: {secretName: database-ca}}]
+    volumeMounts: [{name: database, mountPath: /database, readOnly: true}]
+restore without a pause: "restore: {source: 's3://backups/fq/NAME', paused: false}"
+labels and customer schedules: "config: {queues: [{name: builds, labels: [group, order], max_schedules: 1000, interruptible: true}]}"

@@ -14,7 +14,7 @@ import (
 )
 
 var (
-	shop     = app.New(os.Args[1], app.Defaults{Edition: 2})
+	shop     = app.New(os.Args[1])
 	paid     = app.DefineTopic[string](shop, "paid")
 	price    = app.Define[string, int](shop, "price", app.Options[string]{MaxLeasedPerGroup: 2})
 	alert    = app.Define[app.Dead[string], app.None](shop, "alert")

@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 const [library, name, action] = process.argv.slice(2);
 const { App, GiveUp } = await import(library);
 
-const app = new App(name, { edition: 2 });
+const app = new App(name);
 const paid = app.topic("paid");
 
 const price = app.job("price", { maxLeasedPerGroup: 2 }, (job) => {

@@ -7,7 +7,7 @@ import sys
 from fastqueue import App, Dead, GiveUp, Job
 
 name, action = sys.argv[1:]
-app = App(name, edition=2)
+app = App(name)
 paid = app.topic("paid", str)
 
 
