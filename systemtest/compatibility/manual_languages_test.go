@@ -32,17 +32,17 @@ func TestSystemManualInPython(t *testing.T) {
 		}
 		r.runSnippets(all, func(i int) string { return fmt.Sprintf("python -u snippet%d.py", i) })
 
-		r.saveProject("guide", "docs/python.md", "python", "")
+		r.saveProject("guide", "docs/python.md", "python")
 		r.run("cd guide; python -m fastqueue sync jobs:app")
 		worker := r.start("the worker of python.md", "cd guide; exec python -m fastqueue work jobs:app")
 		r.prints("cd guide; python send.py", "Hello, world")
 		r.stop(worker)
+		r.prints("cd guide; python plain.py", outputAfter(t, "docs/python.md", "# plain.py"))
+		r.saveProject("guide", "docs/testing.md", "python")
 		r.run("cd guide; python -m fastqueue check jobs:app; python -m pytest")
 
-		r.saveProject("reference", "docs/python-reference.md", "python", "")
 		r.saveHandlers("python", ".py", "bank = carrier = mail = None\n")
 		r.run("cp -R " + releasedSource(t) + "/docs/examples/shop .")
-		r.run("cd reference; python -m pytest test_jobs.py")
 		r.run("cd handlers; python -m pytest search.py chat.py")
 		r.run("cd rollback; python checkout.py")
 		r.run("cd shop; python -m pytest")
@@ -65,10 +65,13 @@ func TestSystemManualInTypeScript(t *testing.T) {
 		for i, s := range all {
 			r.save(fmt.Sprintf("snippet%d.mts", i), s.code)
 		}
-		r.saveProject("guide", "docs/typescript.md", "ts", "jobs.test.mts")
+		unnamed := r.saveProject("guide", "docs/typescript.md", "ts")
+		for i, name := range []string{"math", "jobs.test", "resizer", "resize"} {
+			r.save("guide/"+name+".mts", unnamed[i])
+		}
 		r.saveHandlers("ts", ".mts", typeScriptServices)
 		// The release has checked the types of its examples with its own library.
-		r.run(fmt.Sprintf("%s/.bin/tsc --noCheck %t --strict --skipLibCheck --module nodenext --lib es2023 "+
+		r.run(fmt.Sprintf("%s/.bin/tsc --noCheck %t --strict --skipLibCheck --module nodenext --lib es2023,esnext.temporal "+
 			"--rewriteRelativeImportExtensions --types node *.mts {guide,handlers,rollback}/*.mts", tools, !r.hasTodaysLibraries()))
 
 		r.prints("node first.mjs", "Hello, Ada!")
@@ -77,6 +80,12 @@ func TestSystemManualInTypeScript(t *testing.T) {
 		worker := r.start("the worker of typescript.md", "exec node guide/worker.mjs")
 		r.prints("node guide/send.mjs", "Hello, world")
 		r.stop(worker)
+		for name, text := range map[string]string{"math": "primes.send(", "resizer": "resize.work("} {
+			worker = r.start(name, "exec node guide/"+name+".mjs")
+			worker.Says(outputAfter(t, "docs/typescript.md", text))
+			defer r.stop(worker)
+		}
+		r.prints("node guide/resize.mjs", outputAfter(t, "docs/typescript.md", "resize.sendMany("))
 		r.run("node guide/main.mjs check; " + tools + "/.bin/vitest run guide/jobs.test.mjs")
 	})
 }
@@ -138,7 +147,7 @@ func TestSystemManualInGo(t *testing.T) {
 			}
 			cmd := command(t, todaysSource(t)+"/scripts/go.sh", args...)
 			cmd.Dir = r.source
-			cmd.Env = append(cmd.Env, "FASTQUEUE_STRICT=1", "PATH="+filepath.Dir(r.Binary)+":"+os.Getenv("PATH"))
+			cmd.Env = append(cmd.Env, "PATH="+filepath.Dir(r.Binary)+":"+os.Getenv("PATH"))
 			outputOf(t, cmd)
 		}
 		r.save("first.go", releasedCode(t, "docs/first-job.md", "go")[0])
@@ -154,15 +163,11 @@ func TestSystemManualInGo(t *testing.T) {
 		r.runSnippets(all, func(i int) string { return fmt.Sprint("./snippets ", i) })
 		r.typeCommands()
 
-		r.saveProject("guide", "docs/go.md", "go", "")
+		r.saveProject("guide", "docs/go.md", "go")
+		r.save("guide/options.go", readFile(t, releasedSource(t), "systemtest/libraries/testdata/go_guide/options.go"))
 		goTool("test", "guide/*.go")
-		reference := releasedCode(t, "docs/go-reference.md", "go")
-		for i, name := range []string{"reference/main.go", "send/main.go", "reference/main_test.go"} {
-			r.save(name, reference[i])
-		}
-		goTool("test", "reference/*.go")
 		r.saveHandlers("go", ".go", goServices)
-		for _, folder := range []string{"send", "handlers", "rollback"} {
+		for _, folder := range []string{"handlers", "rollback"} {
 			goTool("vet", folder+"/*.go")
 		}
 	})
@@ -173,14 +178,13 @@ func TestSystemManualInGo(t *testing.T) {
 func (r *reader) typeCommands() {
 	t := r.T
 	var all []snippet
-	for _, page := range append(guidePages(t), "docs/workers.md", "docs/on-call.md") {
-		if page == "docs/outbox.md" || page == "docs/tracing.md" { // they need other servers
+	for _, page := range append(guidePages(t), "docs/workers.md#Run a shell script", "docs/on-call.md") {
+		if page == "docs/outbox.md" || page == "docs/long-jobs.md" { // they need other servers or machines
 			continue
 		}
 		blocks := append(releasedBlocks(t, page), harness.Example{})
-		needsApp := !slices.ContainsFunc(blocks, func(b harness.Example) bool { return b.Language == "text" })
 		for i, b := range blocks {
-			if b.Language == "sh" && !needsApp && !strings.Contains(b.Text, "--follow") {
+			if b.Language == "sh" && !strings.Contains(b.Text, "--follow") {
 				all = append(all, snippet{page: page, code: b.Text})
 				if blocks[i+1].Language == "text" {
 					all[len(all)-1].output = blocks[i+1].Text
@@ -238,12 +242,13 @@ func TestSystemManualInJava(t *testing.T) {
 		r.save("First.java", releasedCode(t, "docs/first-job.md", "java")[0])
 		r.save("Checkout.java", releasedCode(t, "docs/rollback.md", "java")[0])
 		r.save("Services.java", javaServices)
+		r.saveProject(".", "docs/java.md#Without Spring", "java")
 		_, classPath := javaCheck(t, r.source, "classpath")
 		r.Env = append(r.Env, "CLASSPATH=.:"+classPath)
 		r.run("javac -J" + strings.Join(shortJavaRun, " -J") + " -parameters -d . *.java")
 
-		jvm := r.start("Spring", fmt.Sprintf("exec java %s -Dlogging.threshold.console=OFF Snippets %s",
-			strings.Join(shortJavaRun, " "), strings.Join(classes, " ")))
+		java := "exec java " + strings.Join(shortJavaRun, " ") + " "
+		jvm := r.start("Spring", java+"-Dlogging.threshold.console=OFF Snippets "+strings.Join(classes, " "))
 		for i, s := range all {
 			harness.Eventually(t, classes[i]+" prints what "+s.page+" shows", func() error {
 				_, text, _ := strings.Cut(jvm.Output(), "begin "+classes[i]+"\n")
@@ -258,6 +263,11 @@ func TestSystemManualInJava(t *testing.T) {
 			})
 			r.save(classes[i], "") // ends the application
 			jvm.Says("end " + classes[i])
+		}
+
+		r.start("the worker of java.md", java+"Work")
+		for _, class := range []string{"Send", "Publish"} {
+			r.prints(java+class+" 2>log", outputAfter(t, "docs/java.md", "// "+class+".java"))
 		}
 	})
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 )
 
-// The examples come unchanged from the pages of the latest release. They run in strict mode against
+// The examples come unchanged from the pages of the latest release. They run against
 // today's node, once with the libraries of that release and once with today's.
 
 var (
@@ -26,9 +26,18 @@ var (
 	allLanguages = []string{"python", "ts", "go", "java"}
 )
 
-// releasedBlocks returns the blocks of code on a page of the latest release.
+// releasedBlocks returns the blocks of code on a page of the latest release, or in its section "PAGE#Heading".
 func releasedBlocks(t *testing.T, page string) (blocks []harness.Example) {
-	for _, b := range codeBlock.FindAllStringSubmatch(readFile(t, releasedSource(t), page), -1) {
+	page, heading, inSection := strings.Cut(page, "#")
+	text := readFile(t, releasedSource(t), page)
+	if inSection {
+		var found bool
+		if _, text, found = strings.Cut(text, "\n## "+heading+"\n"); !found {
+			t.Fatalf("%s has no section %q", page, heading)
+		}
+		text, _, _ = strings.Cut(text, "\n## ")
+	}
+	for _, b := range codeBlock.FindAllStringSubmatch(text, -1) {
 		blocks = append(blocks, harness.Example{Language: b[1], Text: strings.TrimSpace(b[2])})
 	}
 	return blocks
@@ -68,7 +77,7 @@ func guidePages(t *testing.T) (pages []string) {
 // guideSnippets returns each program of a language after which its guide shows an output.
 func (r *reader) guideSnippets(language string) (all []snippet) {
 	t := r.T
-	for _, page := range guidePages(t) {
+	for _, page := range append(guidePages(t), "docs/console.md") {
 		code := ""
 		for _, b := range releasedBlocks(t, page) {
 			switch {
@@ -83,7 +92,7 @@ func (r *reader) guideSnippets(language string) (all []snippet) {
 			}
 		}
 	}
-	if len(all) < 12 {
+	if len(all) < 15 {
 		t.Fatalf("the guides have only %d examples in %s", len(all), language)
 	}
 	return all
@@ -111,9 +120,7 @@ func withBothLibraries(t *testing.T, test func(r *reader)) {
 	for name, source := range sources {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			r := &reader{harness.NewReader(t), source(t), t.TempDir()}
-			r.Env = append(r.Env, "FASTQUEUE_STRICT=1", "FASTQUEUE_SILENCE=")
-			test(r)
+			test(&reader{harness.NewReader(t), source(t), t.TempDir()})
 		})
 	}
 }
@@ -129,22 +136,32 @@ func (r *reader) save(name, text string) {
 	must(r.T, file.Close())
 }
 
-// saveProject saves the blocks of a page in a folder. A block that names no file goes to unnamed,
-// unless that is empty.
-func (r *reader) saveProject(folder, page, language, unnamed string) {
+// saveProject saves the blocks of a page that name their file in a folder, and returns the others.
+func (r *reader) saveProject(folder, page, language string) (unnamed []string) {
 	for _, code := range releasedCode(r.T, page, language) {
 		if name := namedFile.FindStringSubmatch(code); name != nil {
 			r.save(folder+"/"+name[1], code)
-		} else if unnamed != "" {
-			r.save(folder+"/"+unnamed, code)
+		} else {
+			unnamed = append(unnamed, code)
 		}
 	}
+	return unnamed
+}
+
+// outputAfter returns the output that a page shows after the block that contains a text.
+func outputAfter(t *testing.T, page, text string) string {
+	blocks := releasedBlocks(t, page)
+	i := slices.IndexFunc(blocks, func(b harness.Example) bool { return strings.Contains(b.Text, text) })
+	if i < 0 || i+1 == len(blocks) || blocks[i+1].Language != "text" {
+		t.Fatalf("%s shows no output after %q", page, text)
+	}
+	return blocks[i+1].Text
 }
 
 // handlerGuides show handlers that call "your code", by the name of their file. The tests of the
 // release have that code.
 var handlerGuides = map[string]string{
-	"chat": "docs/api-rate-limits.md", "search": "docs/batch-handlers.md",
+	"chat": "docs/limits-and-pause.md#Respect an API's 429", "search": "docs/batch-handlers.md",
 }
 
 // saveHandlers saves the handlerGuides in the folder "handlers", and docs/rollback.md in "rollback".
