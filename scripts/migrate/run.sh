@@ -1,12 +1,14 @@
 #!/usr/bin/env bash
 # Migrates the data directory of any release. This version lacks the rules of old log entries, so
-# the data goes through the previous release, which the script builds from the Git history.
+# the data goes through one older release that has them, which the script builds from the Git history.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 
-previous_version=0.7
-previous_commit=cff73456
+# The releases that apply old logs, as VERSION:COMMIT. 0.7 has the rules of the levels 1 to 6, and
+# each later one those of its own level and the one before.
+old_releases=(0.7:cff73456 0.8:07be6972)
 first_commit=5412592 # version 0.1, whose directories only its own code can read
+converter_commit=${old_releases[0]#*:}
 
 usage() {
   cat <<END
@@ -16,8 +18,8 @@ Migrate the data directory of a stopped node of any release. See docs/upgrading.
 
 DATA_DIR then holds a new cluster with one node, and keeps the old files in a subdirectory old-*.
 
-For a directory of 0.2 or later:
-  --old-binary PATH    use this fastqueue of $previous_version, instead of building it from the Git history
+  --old-binary PATH    use this older fastqueue, instead of building one from the Git history:
+                       0.7 for a directory of 0.7 or older, and otherwise the version that has written it
   --new-binary PATH    use this fastqueue of the new version, instead of building it from this clone
   --paused=false       run jobs immediately, instead of waiting for "fastqueue cluster resume"
 
@@ -63,39 +65,50 @@ cache_of() {
 build_once() {
   [[ ! -x $1 ]] || return 0
   echo "migrate: building $1" >&2
-  "$here/../go.sh" build -C "$2" -buildvcs=false -o "$1.$$" "${@:3}"
-  mv -f "$1.$$" "$1"
+  "$here/../go.sh" build -C "$2" -buildvcs=false -o "$1.$$" "${@:3}" && mv -f "$1.$$" "$1"
 }
 
-# The migration of the previous release converts the data, and this version opens its result.
-migrate_from_first_version() {
-  local first previous tools code
+# Converts a directory of 0.1 to one of 0.7, with the migration of that release.
+convert_first_version() {
+  local first converter tools code
   first=$(cache_of "$first_commit")
-  previous=$(cache_of "$previous_commit")
-  tools=$previous/migrate-$(go env GOVERSION)
-  code=$previous/source/scripts/migrate
+  converter=$(cache_of "$converter_commit")
+  tools=$converter/migrate-$(go env GOVERSION)
+  code=$converter/source/scripts/migrate
   build_once "$tools/export" "$first/source" "$code/export.go" "$code/record.go"
   build_once "$tools/migrate" "$code" .
-  exec "$tools/migrate" "$@"
+  "$tools/migrate" "$@"
 }
 
-build_missing_binaries() {
-  local previous
-  if [[ -z $old_binary ]]; then
-    previous=$(cache_of "$previous_commit")
-    old_binary=$previous/program-$(go env GOVERSION)
-    build_once "$old_binary" "$previous/source" ./cmd/fastqueue
-  fi
-  if [[ -z $new_binary ]]; then
-    need go
-    built=$(mktemp -d)
-    new_binary=$built/fastqueue
-    build_once "$new_binary" "$here/../.." ./cmd/fastqueue
-  fi
-  [[ $("$old_binary" version) == "fastqueue v$previous_version."* ]] ||
-    fail "$old_binary is not FastQueue $previous_version: correct --old-binary"
-  [[ $("$new_binary" version) == "fastqueue v$("$here/../version.sh") "* ]] ||
+check_binaries() {
+  local release is_old=
+  for release in "${old_releases[@]}"; do
+    [[ -n $old_binary && $("$old_binary" version) != "fastqueue v${release%:*}."* ]] || is_old=1
+  done
+  [[ -n $is_old ]] || fail "$old_binary is none of the versions ${old_releases[*]%:*}: correct --old-binary"
+  [[ -z $new_binary || $("$new_binary" version) == "fastqueue v$("$here/../version.sh") "* ]] ||
     fail "$new_binary is not FastQueue $("$here/../version.sh"): correct --new-binary"
+}
+
+# Applies the log with the first release that knows all its entries, and writes the result to
+# $work/replayed. Each release refuses a level or an entry that is too new for it.
+replay_old_log() {
+  local release cache program
+  for release in "${old_releases[@]}"; do
+    program=$old_binary
+    if [[ -z $program ]]; then
+      cache=$(cache_of "${release#*:}") || return
+      program=$cache/program-$(go env GOVERSION)
+      build_once "$program" "$cache/source" ./cmd/fastqueue || return
+    fi
+    if "$program" restore "$dir" --data-dir "$work/replayed" >/dev/null 2>"$work/errors"; then
+      cat "$work/errors" >&2
+      return
+    fi
+    if [[ -n $old_binary ]] || ! grep -Eq 'install (the )?version' "$work/errors"; then break; fi
+  done
+  cat "$work/errors" >&2
+  return 1
 }
 
 # The work happens inside the data directory, because that can be a mount point, and because a node
@@ -110,25 +123,32 @@ has_marker() { [[ $(<"$dir/node.json") == "$marker" ]]; }
 
 # Writes the new files to the work directory, and changes nothing else.
 write_new_files() {
-  local name
-  [[ ! -e $kept ]] || fail "$dir is already migrated, and $kept has its old data: start the node with \"fastqueue serve\""
+  local name source=$work/replayed
+  [[ ! -e $kept ]] ||
+    fail "$dir is already migrated: start the node with \"fastqueue serve\". If the node refuses, move $kept away, and migrate again"
   for name in log state; do
     [[ ! -L $dir/$name ]] || fail "$dir/$name is a link: copy the data directory with \"cp -aL\", and migrate the copy"
   done
-  build_missing_binaries
+  if [[ -z $new_binary ]]; then
+    need go
+    built=$(mktemp -d)
+    new_binary=$built/fastqueue
+    build_once "$new_binary" "$here/../.." ./cmd/fastqueue
+  fi
   if [[ -z ${FASTQUEUE_JOIN_TOKEN:-} && -f $dir/join-token ]]; then
     FASTQUEUE_JOIN_TOKEN=$(<"$dir/join-token")
     export FASTQUEUE_JOIN_TOKEN
   fi
   rm -rf "$work"
   mkdir -m 700 "$work" "$work/old"
+  [[ -z $is_converted ]] || source=$dir # its log is empty
   # The first restore applies the old log, and the second one raises the level.
-  if ! "$old_binary" restore "$dir" --data-dir "$work/previous" >/dev/null ||
-    ! "$new_binary" restore "$work/previous" --data-dir "$work/new" "--paused=${paused:-true}" >"$work/report"; then
+  if ! { [[ -n $is_converted ]] || replay_old_log; } ||
+    ! "$new_binary" restore "$source" --data-dir "$work/new" "--paused=$paused" >"$work/report"; then
     rm -rf "$work"
-    fail "$dir is unchanged"
+    fail "$dir is not migrated, and still has its data"
   fi
-  rm -rf "$work/previous"
+  rm -rf "$work/replayed"
 }
 
 place_marker() {
@@ -187,12 +207,13 @@ migrate_by_restore() {
   [[ ! -f $work/report ]] || sed '/^$/q' "$work/report" # the counts
   rm -rf "$work"
   echo "$dir is migrated, and the old data is in $kept."
+  [[ ! -d $dir/old-$first_commit ]] || echo "The files of 0.1 are in $dir/old-$first_commit."
   echo 'Start this node with "fastqueue serve". Other nodes need empty data directories and "fastqueue join".'
   [[ $paused == false ]] || echo 'No job runs until you have reviewed what is overdue, and run "fastqueue cluster resume".'
   echo "People log in again, and old receipts are no longer valid."
 }
 
-dir='' old_binary='' new_binary='' paused='' first_version_arguments=()
+dir='' old_binary='' new_binary='' paused=true is_converted='' only_position='' first_version_arguments=()
 while (($# > 0)); do
   case $1 in
     -h | --help) usage && exit ;;
@@ -203,7 +224,8 @@ while (($# > 0)); do
       ;;
     --paused | --paused=true) paused=true ;;
     --paused=false) paused=false ;;
-    --position | --without-majority) first_version_arguments+=("$1") ;;
+    --position) only_position=1 && first_version_arguments+=("$1") ;;
+    --without-majority) first_version_arguments+=("$1") ;;
     -*) usage_error "unknown flag $1" ;;
     *) if [[ -z $dir ]]; then dir=$1; else first_version_arguments+=("$1"); fi ;;
   esac
@@ -214,13 +236,18 @@ done
   fail "cannot read $dir: run the migration as the owner of the directory, or as root"
 [[ -f $dir/node.json ]] || fail "$dir is not the data directory of a node: give the --data-dir of the node"
 
+check_binaries
+
 if grep -q '"incarnation"' "$dir/node.json" || [[ -d $dir/unfinished-migration ]]; then
-  [[ $paused != true ]] || usage_error "--paused needs a directory of 0.2 or later"
-  migrate_from_first_version "$dir" ${first_version_arguments[@]+"${first_version_arguments[@]}"}
-elif [[ -d $dir/old-$first_commit && ! -d $dir/unfinished-upgrade ]]; then
-  fail "$dir is already migrated from 0.1: start the node with \"fastqueue serve\". If the node refuses, move $dir/old-$first_commit away, and migrate again"
-elif ((${#first_version_arguments[@]} > 0)); then
+  if [[ -n $only_position ]]; then
+    convert_first_version "$dir" "${first_version_arguments[@]}"
+    exit
+  fi
+  convert_first_version "$dir" ${first_version_arguments[@]+"${first_version_arguments[@]}"} >/dev/null # its advice to start the node is too early
+  is_converted=1
+elif [[ -n $only_position ]]; then
+  usage_error "--position needs a directory of 0.1"
+elif ((${#first_version_arguments[@]} > 0)) && [[ ! -d $dir/old-$first_commit ]]; then # with it, a killed command is repeated
   usage_error "${first_version_arguments[0]} needs a directory of 0.1"
-else
-  migrate_by_restore
 fi
+migrate_by_restore

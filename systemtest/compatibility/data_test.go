@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io/fs"
 	"maps"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/release"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
@@ -116,26 +118,74 @@ func TestSystemKilledMigrationContinues(t *testing.T) {
 	c.openRestored(data)
 }
 
-// The way for a running cluster, which also keeps logins, receipts and sessions.
+// The way for a running cluster, which also keeps logins, receipts and sessions. 0.7 opens the
+// directories of all releases since 0.2, and each later release those of the one before.
 func TestSystemOlderDirectoriesOpenAfterTheLatestRelease(t *testing.T) {
 	t.Parallel()
 	for _, commit := range olderReleases {
 		t.Run(release.Versions[commit], func(t *testing.T) {
 			t.Parallel()
 			data := unpackData(t, commit, "wal")
-			c := data.newNode(t, releasedSource(t))
+			c := data.newNode(t, todaysSource(t))
 			n := c.Nodes[0]
 			flags := n.Flags
 			c.shortenLevelDelay()
+			for level, next := range release.Commits { // the position of a release is its level
+				if releasedSince(next, release.Level6) && next != commit {
+					c.start(programWithClock(t, release.Source(t, next)), n)
+					c.waitLevel(uint32(level))
+					c.stop(n)
+				}
+			}
+			n.Flags, n.Binary = flags, c.Binary
 			must(t, c.Open(t.Context()))
-			c.waitLevel(fsm.MinLevel)
-			c.stop(n)
-
-			n.Flags, c.Binary = flags, programWithClock(t, todaysSource(t))
-			c.start(c.Binary, n)
 			c.upgradeAndUse(data)
 		})
 	}
+}
+
+// A node of the latest release is killed after its level has risen, so its log has entries of two
+// levels. Only that release can apply both, and the script must find it.
+func TestSystemDirectoryWithTwoLevelsIsMigrated(t *testing.T) {
+	t.Parallel()
+	older := release.Program(t, olderReleases[len(olderReleases)-1])
+	c := startNode(t, older)
+	n, released := c.Nodes[0], release.Program(t, release.Latest)
+	c.request(http.MethodPost, "/v1/queues", `{"name": "jobs"}`)
+	send := func(body string) {
+		c.request(http.MethodPost, "/v1/queue/jobs", `{"Action": "SendMessage", "MessageBody": "`+body+`"}`)
+	}
+	send("before")
+	c.stop(n)
+	c.shortenLevelDelay()
+	c.start(released, n)
+	c.waitLevel(fsm.MinLevel)
+	c.request(http.MethodPatch, "/v1/queues/jobs", `{"labels": ["order"]}`)
+	send("after")
+	c.kill(n)
+	n.Binary = harness.Program(t)
+	c.requireRefusal()
+
+	before, script := filesOf(t, n.DataDir), filepath.Join(tree, "scripts/migrate/run.sh")
+	out, err := command(t, script, n.DataDir, "--old-binary", older, "--new-binary", n.Binary).CombinedOutput()
+	if err == nil || !strings.Contains(string(out), "install version") {
+		t.Errorf("with a binary that is too old, the migration ends with %v:\n%s", err, out)
+	}
+	requireFiles(t, "after the refused migration", n.DataDir, before)
+	output(t, "", script, n.DataDir, "--new-binary", n.Binary)
+	c.start(n.Binary, n)
+	api := c.connect(client.Config{Username: "admin", Password: nodes.AdminPassword})
+	q := get(api.Queue(t.Context(), "jobs"))(t)
+	equal(t, "jobs and labels", []any{q.Ready, q.Labels}, []any{int64(2), []string{"order"}})
+}
+
+// A directory of the latest release needs no migration, but a lost cluster can use one.
+func TestSystemDirectoryOfLatestReleaseIsMigrated(t *testing.T) {
+	t.Parallel()
+	data := unpackData(t, release.Latest, "bolt")
+	c := data.newNode(t, todaysSource(t))
+	c.migrate()
+	c.openRestored(data).useRestored()
 }
 
 // These directories of 0.2 have a state that is older than their log.
@@ -259,9 +309,12 @@ func (c *cluster) migrate() {
 
 // migration prepares scripts/migrate for the first node.
 func (c *cluster) migration() *exec.Cmd {
-	t, n := c.t, c.Nodes[0]
+	t, n, old := c.t, c.Nodes[0], release.Level6
+	if releasedSince(c.origin, old) {
+		old = c.origin
+	}
 	cmd := command(t, filepath.Join(tree, "scripts/migrate/run.sh"), n.DataDir, "--paused=false",
-		"--old-binary", programWithClock(t, releasedSource(t)), "--new-binary", c.Binary)
+		"--old-binary", programWithClock(t, release.Source(t, old)), "--new-binary", c.Binary)
 	cmd.Env = append(cmd.Env, n.Env...)
 	return cmd
 }

@@ -157,15 +157,24 @@ func (c *cluster) migrate() (migrated *nodes.Node) {
 	return migrated
 }
 
+// serve starts a migrated node, and ends its pause.
 func (c *cluster) serve(n *nodes.Node) {
 	must(c.t, n.StartCommand(c.command(n, "exec "+serve)))
 	must(c.t, n.WaitReady(c.t.Context()))
+	c.asAdmin(n, "fastqueue cluster resume", "")
+}
+
+// asAdmin runs a command line that must succeed with the login of the admin.
+func (c *cluster) asAdmin(n *nodes.Node, line, want string) {
+	c.t.Helper()
+	login := fmt.Sprintf("XDG_CONFIG_HOME=%s FASTQUEUE_URL=%s FASTQUEUE_USERNAME=admin FASTQUEUE_PASSWORD=%s ", c.Dir, n.URL(), c.password)
+	c.run(n, login+line, 0, want)
 }
 
 // restart starts the migrated node, and lets the others join it with empty directories.
 func (c *cluster) restart(migrated *nodes.Node) {
 	c.serve(migrated)
-	must(c.t, os.WriteFile(filepath.Join(c.Dir, "join-token"), []byte(c.token), 0o600))
+	must(c.t, os.WriteFile(filepath.Join(c.Dir, "join-token"), []byte(c.read(migrated.DataDir, "join-token")), 0o600))
 	for _, n := range c.Others(migrated) {
 		must(c.t, os.Rename(n.DataDir, n.DataDir+".old"))
 		join := c.command(n, "exec fastqueue join "+migrated.Peer+" --token-file join-token --data-dir "+dataDir+" $FLAGS")
@@ -175,6 +184,5 @@ func (c *cluster) restart(migrated *nodes.Node) {
 	for _, n := range c.Others(migrated) {
 		must(c.t, errors.Join(n.Process().WaitOutput(c.t.Context(), "joined"), n.WaitReady(c.t.Context())))
 	}
-	login := fmt.Sprintf("XDG_CONFIG_HOME=%s FASTQUEUE_URL=%s FASTQUEUE_USERNAME=admin FASTQUEUE_PASSWORD=%s ", c.Dir, migrated.URL(), c.password)
-	c.run(migrated, login+"fastqueue cluster status --wait", 0, "3 of 3 voters up")
+	c.asAdmin(migrated, "fastqueue cluster status --wait", "3 of 3 voters up")
 }

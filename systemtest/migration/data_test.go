@@ -101,11 +101,11 @@ const adaPassword = "the password of ada"
 // data is what clients of the old cluster know.
 type data struct {
 	adminPassword         string
-	ada, loggedOut        object // tokens
+	ada                   object // tokens
 	adaKey, deletedKey    string
 	jobs                  object   // the queue
 	leased                []object // messages of jobs
-	retried, superseded   object   // two deliveries of one message
+	retried               object   // the second delivery of a message
 	ready                 []any    // IDs of the other ready messages of jobs
 	once, partial, bulkID any      // responses
 }
@@ -119,8 +119,6 @@ var (
 func fill(c *cluster, n *nodes.Node) *data {
 	d, nobody := &data{adminPassword: c.password}, caller{t: c.t, node: n}
 	nobody.do(200, "POST /v1/auth/register", object{"username": "ada", "password": adaPassword})
-	d.loggedOut = nobody.login("ada", adaPassword)
-	nobody.do(200, "POST /v1/auth/logout", object{"refresh_token": d.loggedOut["refresh_token"]})
 	d.ada = nobody.do(200, "POST /v1/auth/refresh", object{"refresh_token": nobody.login("ada", adaPassword)["refresh_token"]})
 	ada := nobody.bearer(d.ada)
 	d.adaKey = ada.do(201, "POST /v1/auth/api-keys", object{"name": "worker", "expires_in_days": 30})["key"].(string)
@@ -136,7 +134,8 @@ func fill(c *cluster, n *nodes.Node) *data {
 	ada.act(200, "jobs", "SendMessageBatch", "Entries", entries("done", "leased 1", "leased 2", "retried"))
 	ada.act(200, "jobs", "DeleteMessage", "ReceiptHandle", ada.receive("jobs", 1, 600)[0]["ReceiptHandle"])
 	d.leased = ada.receive("jobs", 2, 3600)
-	d.superseded, d.retried = ada.receive("jobs", 1, 0)[0], ada.receive("jobs", 1, 0)[0]
+	ada.receive("jobs", 1, 0)
+	d.retried = ada.receive("jobs", 1, 0)[0]
 	ada.act(200, "jobs", "SendMessage", "MessageBody", "delayed", "DelaySeconds", 900)
 	d.ready = append(d.ready, ada.act(200, "jobs", "SendMessage", "MessageBody", "ready", "MessageAttributes", attributes)["MessageId"])
 	d.once = nobody.with("X-API-Key", d.adaKey).with("Idempotency-Key", "once").act(200, "jobs", "SendMessage", "MessageBody", "once")["MessageId"]
@@ -155,15 +154,13 @@ func fill(c *cluster, n *nodes.Node) *data {
 // check uses all data through a node of today.
 func (d *data) check(t *testing.T, n *nodes.Node) {
 	nobody := caller{t: t, node: n}
-	ada, key := nobody.bearer(d.ada), nobody.with("X-API-Key", d.adaKey)
+	nobody.bearer(d.ada).do(401, "GET /v1/queues", nil) // a migration ends all logins
+	ada, key := nobody.bearer(nobody.login("ada", adaPassword)), nobody.with("X-API-Key", d.adaKey)
 	d.checkMessages(ada, key)
 
 	admin := nobody.bearer(nobody.login("admin", d.adminPassword))
 	equal(t, "users", len(admin.do(200, "GET /v1/auth/users", nil)["users"].([]any)), 2)
 	ada.do(403, "GET /v1/auth/users", nil)
-	nobody.login("ada", adaPassword)
-	nobody.do(200, "POST /v1/auth/refresh", object{"refresh_token": d.ada["refresh_token"]})
-	nobody.bearer(d.loggedOut).do(401, "GET /v1/queues", nil)
 	nobody.with("X-API-Key", d.deletedKey).do(401, "GET /v1/queues", nil)
 	keys := admin.do(200, "GET /v1/auth/api-keys", nil)["api_keys"].([]any)
 	if len(keys) != 1 || keys[0].(object)["name"] != "worker" || keys[0].(object)["expires"] == nil {
@@ -186,10 +183,9 @@ func (d *data) checkMessages(ada, key caller) {
 	equal(t, "ready, leased and delayed", fmt.Sprint(jobs["ready"], jobs["leased"], jobs["delayed"]), "3 2 1")
 	ada.do(404, "GET /v1/queues/deleted", nil)
 
-	ada.act(200, "jobs", "ChangeMessageVisibility", "ReceiptHandle", d.leased[0]["ReceiptHandle"], "VisibilityTimeout", 600)
-	ada.act(200, "jobs", "DeleteMessage", "ReceiptHandle", d.leased[0]["ReceiptHandle"])
-	ada.act(200, "jobs", "DeleteMessage", "MessageId", d.leased[1]["MessageId"])
-	equal(t, "older receipt", ada.act(404, "jobs", "DeleteMessage", "ReceiptHandle", d.superseded["ReceiptHandle"])["code"], "receipt_superseded")
+	for _, m := range d.leased {
+		ada.act(200, "jobs", "DeleteMessage", "MessageId", m["MessageId"])
+	}
 	want := append([]any{d.retried["MessageId"]}, append(d.ready, ada.act(200, "jobs", "SendMessage", "MessageBody", "new")["MessageId"])...)
 	var ids, bodies []any
 	received := key.receive("jobs", 10, 600)

@@ -3,6 +3,7 @@
 package migration
 
 import (
+	"fmt"
 	"io/fs"
 	"maps"
 	"os"
@@ -12,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fastqueue/fastqueue/systemtest/harness"
+	"github.com/fastqueue/fastqueue/systemtest/release"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
@@ -140,27 +143,36 @@ func TestSystemKilledMigrationCanBeRepeated(t *testing.T) {
 	n := c.Nodes[0]
 	d := fill(c, n)
 	must(t, c.Close())
-	c.position(n) // builds the migration, so that no kill leaves a compiler behind
-	before := c.files(n.DataDir)
-	leftWork := false
+	c.position(n) // builds the conversion, so that no kill leaves a compiler behind
+	migration := fmt.Sprintf("exec %s --old-binary %s --new-binary %s %s",
+		script, release.Program(t, release.Level6), harness.Program(t), dataDir)
+	before, left := c.files(n.DataDir), map[string]bool{}
 	for pause := time.Millisecond; ; pause += pause / 8 {
-		p, err := nodes.StartProcess("migrate", c.command(n, "exec "+script+" "+dataDir), filepath.Join(c.Dir, "migrate.log"), nil)
+		cmd := c.command(n, migration)
+		cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+		p, err := nodes.StartProcess("migrate", cmd, filepath.Join(c.Dir, "migrate.log"), nil)
 		must(t, err)
 		nodes.Pause(t.Context(), pause)
-		must(t, p.Kill())
-		c.run(n, "flock "+dataDir+" true", 0, "") // waits for the exporter
-		code, _ := p.ExitCode()
+		if err := syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL); err != syscall.ESRCH { // also its child processes
+			must(t, err)
+		}
+		code, err := p.Wait(t.Context())
+		must(t, err)
+		c.run(n, "flock "+dataDir+" true", 0, "") // waits for the child processes
 		if code > 0 {
 			t.Fatalf("after %s: %s", pause, p.Output())
 		}
-		_, err = os.Stat(filepath.Join(n.DataDir, "unfinished-migration"))
-		if err != nil && strings.Contains(c.read(n.DataDir, "node.json"), "checksum") {
+		work, err := filepath.Glob(filepath.Join(n.DataDir, "unfinished-*"))
+		must(t, err)
+		for _, dir := range work {
+			left[filepath.Base(dir)] = true
+		}
+		if _, err := os.Stat(filepath.Join(n.DataDir, "old-data")); err == nil && len(work) == 0 {
 			break
 		}
-		leftWork = leftWork || err == nil
 	}
-	if !leftWork || !maps.Equal(before, c.files(filepath.Join(n.DataDir, "old-5412592"))) {
-		t.Errorf("the old files have changed, or no kill has hit the work (%t)", leftWork)
+	if len(left) != 2 || !maps.Equal(before, c.files(filepath.Join(n.DataDir, "old-5412592"))) {
+		t.Errorf("the old files have changed, or the kills have not hit both the conversion and the restore: %v", left)
 	}
 	c.serve(n)
 	d.check(t, n)
