@@ -44,7 +44,8 @@ func summary(v View) string {
 		}
 		spare := v.FailureTolerance()
 		numbers := fmt.Sprintf("%s. You can lose %d node%s.", counted, spare, plural(spare))
-		degraded = degraded || len(down) > 0 || len(v.ReadinessProblems()) > 0 && !v.WritesStalled()
+		hasUnready := len(v.ReadinessProblems()) > 0 && !v.WritesStalled() // during a stall, all followers can lag
+		degraded = degraded || len(down) > 0 || hasUnready
 		switch {
 		case degraded && v.WritesStalled(): // Monitors match the beginning, so a stall must not hide "Degraded."
 			s = append(s, "Degraded.", numbers, "Stalled.")

@@ -43,6 +43,17 @@ func TestBrokenNetworkLeavesNoSpare(t *testing.T) {
 	}
 }
 
+func TestTransferKeepsTheSpare(t *testing.T) {
+	t.Parallel()
+	virtual(t, "wal", 3, nil, func(c *virtualCluster) {
+		c.lead(0)
+		time.Sleep(3300 * time.Millisecond)
+		c.lead(1)
+		time.Sleep(50 * time.Millisecond)
+		c.wantTolerance("before the next poll", 1)
+	})
+}
+
 func TestFollowerThatLacksAFewEntriesIsNoSpare(t *testing.T) {
 	t.Parallel()
 	withSyncTimes(t, func(c *virtualCluster, setSyncTime func(int, time.Duration)) {

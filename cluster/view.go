@@ -170,8 +170,9 @@ func (n *Node) describe(r *replica.Replica, m *MemberView, last uint64, since ti
 	recent := !s.at.Before(since)
 	m.LastContactMs, m.Up = time.Since(s.at).Milliseconds(), recent && !s.Draining
 	m.AppliedIndex, m.Lag = s.AppliedIndex, last-min(last, s.AppliedIndex)
-	caughtUp := m.Lag <= promoteLag || n.progress.keepsUp(s.at, s.AppliedIndex) // a busy log grows by more while a status travels or waits
-	m.Ready = m.Up && m.Voter && s.LeaderId != "" && s.LeaderId == r.Leader() && caughtUp && !s.Lags && !s.WritesStalled
+	caughtUp := m.Lag <= promoteLag || n.progress.keepsUp(s.at, s.AppliedIndex)                            // a busy log grows by more while a status travels or waits
+	isFollowing := s.LeaderId != "" && r.Leader() != "" && (s.LeaderId == r.Leader() || s.Term < r.Term()) // the status can be older than an election
+	m.Ready = m.Up && m.Voter && isFollowing && caughtUp && !s.Lags && !s.WritesStalled
 	m.DiskSlow, m.Damaged, m.WritesStalled = s.DiskSlow && recent, s.Damaged, s.WritesStalled && recent
 	m.WritesStalled = m.WritesStalled && s.LeaderId == r.Leader() // or else an election has ended it
 	seen := s.at
