@@ -14,8 +14,13 @@ import (
 // The port therefore remembers the IP address of each member, and also dials that if DNS fails or is silent.
 // The handshake checks the member's key, so a reused IP address does no harm.
 
-// nameSilence is how long a connection waits for DNS alone.
-const nameSilence = 200 * time.Millisecond
+const (
+	// nameSilence is how long a connection waits for DNS alone.
+	nameSilence = 200 * time.Millisecond
+	// ipPatience is how long the remembered address has after a lookup has failed. The name of a
+	// deleted pod soon returns with another IP address, while the old one drops all packets.
+	ipPatience = time.Second
+)
 
 // ipBook remembers an IP address for each member. The zero value is ready to use.
 type ipBook struct {
@@ -110,6 +115,7 @@ func connectDespiteDNS(ctx context.Context, byName, byIP connectFunc, discard fu
 				discard(a.conn)
 			case isOfDNS:
 				fallBack()
+				defer time.AfterFunc(ipPatience, cancel).Stop()
 			}
 			failures = errors.Join(failures, a.err)
 		}

@@ -2,11 +2,13 @@ package transport
 
 import (
 	"context"
+	"crypto/tls"
 	"net"
 	"net/http/httptrace"
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"golang.org/x/net/dns/dnsmessage"
@@ -148,6 +150,22 @@ func TestAnswerOfDNSOutranksTheRememberedIP(t *testing.T) {
 	if _, err := reach(t, a, 3*nameSilence); err == nil {
 		t.Error("the former machine is reached")
 	}
+}
+
+func TestDeadIPOfAMissingNameIsGivenUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		missing := func(context.Context) (*tls.Conn, error) { return nil, &net.DNSError{IsNotFound: true} }
+		dead := func(ctx context.Context) (*tls.Conn, error) {
+			<-ctx.Done()
+			return nil, ctx.Err()
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), openTimeout)
+		defer cancel()
+		began := time.Now()
+		if _, err := connectDespiteDNS(ctx, missing, dead, nil); err == nil || time.Since(began) != ipPatience {
+			t.Errorf("after %s: %v", time.Since(began), err)
+		}
+	})
 }
 
 func TestSlowDNSStillFindsANewIP(t *testing.T) {
