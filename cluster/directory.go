@@ -31,7 +31,7 @@ const directoryFormat = 1
 //	history         the samples of the charts (see history_file.go). The node also starts without it
 //	founding        the initial command of a new cluster, until it is applied
 //	cluster-address, is-copy     find and mark the copy of a running node (see twin.go)
-//	move.json                    the node's former addresses, until all members know the new one (see move.go)
+//	move.json                    the node's former addresses, until all members know the new one, or that all have moved (see move.go)
 //	join-token, admin-password   secrets from the first start, mode 0600
 //	http-address, login.json     for commands on this machine
 type directory struct {

@@ -34,10 +34,13 @@ func standingOf(position transport.Standing, isUnaccepted bool) transport.Standi
 	return position
 }
 
-// yields reports whether a process must exit. Of two equal ones, the first to learn of the other exits.
-func yields(own, other transport.Standing) bool { return own.Compare(other) <= 0 }
+// yields reports whether a process must exit. Equal logs end only a process that the other one has called.
+func yields(own, other transport.Standing, isCalled bool) bool {
+	order := own.Compare(other)
+	return order < 0 || order == 0 && isCalled
+}
 
-// moveFile exists until all members know the node's new address.
+// moveFile exists until all members know the node's new address, and the move is accepted.
 const moveFile = "move.json"
 
 // move is the content of moveFile. From is empty if no member can have missed a move.
@@ -45,7 +48,12 @@ type move struct {
 	From       []string          `json:"from"`    // the former addresses of this node
 	Members    map[string]string `json:"members"` // the addresses of the other members before the move, by node ID
 	IsAccepted bool              `json:"accepted"`
+
+	// HaveAllMoved says that all members know the move, but each has moved, too. They can be staging copies.
+	HaveAllMoved bool `json:"all_moved,omitempty"`
 }
+
+func (m move) isUnaccepted() bool { return len(m.From) > 0 && !m.IsAccepted }
 
 // mover records the moves of this node, and decides between this process and others with its key.
 type mover struct {
@@ -80,7 +88,7 @@ func (m *mover) load(former string, members []*fsmpb.Member) error {
 			m.move.Members[member.Id] = member.ClusterAddress
 		}
 	}
-	m.move.From, m.move.IsAccepted = append(m.move.From, former), false
+	m.move = move{From: append(m.move.From, former), Members: m.move.Members}
 	return m.save()
 }
 
@@ -100,7 +108,7 @@ func (m *mover) current() move {
 }
 
 // noteMember records that a member at an address talks to this process. It runs before the first
-// message, so a node never confirms a write of an unmoved member while its move is not accepted.
+// message of a connection, so that the log counts before this node confirms a write there.
 func (m *mover) noteMember(id, address string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -114,19 +122,21 @@ func (m *mover) noteMember(id, address string) {
 }
 
 func (m *mover) standing() transport.Standing {
-	current := m.current()
-	return standingOf(m.position(), len(current.From) > 0 && !current.IsAccepted)
+	return standingOf(m.position(), m.current().isUnaccepted())
 }
 
 // meet marks the data directory and ends the process, if it must yield to the twin.
 func (m *mover) meet(twin transport.Twin) (hasYielded bool) {
+	current := m.current()
+	// The log of a copy can have grown apart from the cluster's. A clone has the address of its original.
+	mayBeCopy := current.isUnaccepted() || current.HaveAllMoved || twin.Address == m.config.AdvertiseCluster
 	switch {
+	case mayBeCopy && !twin.IsCaller:
+		hasYielded = true
 	case twin.Standing != nil:
-		hasYielded = yields(m.standing(), *twin.Standing)
+		hasYielded = yields(m.standing(), *twin.Standing, twin.IsCaller)
 	case m.level() < standingLevel:
-		hasYielded = !m.current().IsAccepted
-	case !twin.IsCaller:
-		hasYielded = yields(m.standing(), transport.Standing{})
+		hasYielded = !current.IsAccepted
 	}
 	if hasYielded {
 		m.exit.Do(func() { m.config.Exit(ExitFailed, markCopy(m.config.DataDir, twin.Finding).Error()) })
@@ -156,9 +166,15 @@ func (m *mover) finish(ctx context.Context, port *transport.Port, haveAllRespond
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.move = move{}
-	if err := removeFile(m.path()); err != nil {
-		m.config.Exit(ExitStorage, writeError(m.config.DataDir, err).Error())
+	m.move = move{HaveAllMoved: !m.move.IsAccepted}
+	var err error
+	if m.move.HaveAllMoved {
+		err = m.save()
+	} else {
+		err = writeError(m.config.DataDir, removeFile(m.path()))
+	}
+	if err != nil {
+		m.config.Exit(ExitStorage, err.Error())
 	}
 }
 

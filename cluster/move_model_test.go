@@ -47,7 +47,7 @@ type modelWorld struct {
 }
 
 // moveRule reports whether the process on a machine exits when it learns of the other one.
-type moveRule func(w *modelWorld, own, other int) bool
+type moveRule func(w *modelWorld, own, other int, isCalled bool) bool
 
 func (w *modelWorld) standing(machine int) transport.Standing {
 	d := w.directories[machine]
@@ -178,8 +178,12 @@ func (m *moveModel) machineSteps(machine int) {
 		next.knownAt[member] = int8(machine)
 		next.accept(machine)
 		m.add(next, "member %d accepts machine %d", member, machine)
-		if int(known) != machine && w.directories[known].exists && m.rule(&w, machine, int(known)) {
+		switch {
+		case int(known) == machine || !w.directories[known].exists:
+		case d.from != 0 && !d.isAccepted || m.rule(&w, machine, int(known), false):
 			m.exit(machine, int(known), "a member ends machine %d for machine %d")
+		case m.rule(&w, int(known), machine, false):
+			m.dismiss(machine, int(known))
 		}
 	}
 	if next := w; int(w.knownAt[0]) == machine && int(w.knownAt[1]) == machine && d.isAccepted {
@@ -190,9 +194,9 @@ func (m *moveModel) machineSteps(machine int) {
 
 func (m *moveModel) dismiss(caller, called int) {
 	switch w := m.current; {
-	case m.rule(&w, called, caller):
+	case m.rule(&w, called, caller, true):
 		m.exit(called, caller, "a call from machine %[2]d ends machine %[1]d")
-	case m.rule(&w, caller, called):
+	case m.rule(&w, caller, called, false):
 		m.exit(caller, called, "machine %d exits after its call to machine %d")
 	default:
 		m.report(fmt.Sprintf("machine %d calls machine %d, and both continue", caller, called))
@@ -227,8 +231,8 @@ func (m *moveModel) exit(loser, winner int, action string) {
 	m.add(w, action, loser, winner)
 }
 
-func byStanding(w *modelWorld, own, other int) bool {
-	return yields(w.standing(own), w.standing(other))
+func byStanding(w *modelWorld, own, other int, isCalled bool) bool {
+	return yields(w.standing(own), w.standing(other), isCalled)
 }
 
 func TestMoveModel(t *testing.T) {
@@ -248,25 +252,25 @@ func TestMoveModel(t *testing.T) {
 func TestMoveModelRejectsOtherRules(t *testing.T) {
 	t.Parallel()
 	by := func(rank func(w *modelWorld, machine int) uint64) moveRule {
-		return func(w *modelWorld, own, other int) bool {
+		return func(w *modelWorld, own, other int, isCalled bool) bool {
 			standing := func(machine int) transport.Standing {
 				if w.standing(machine) == (transport.Standing{}) {
 					return transport.Standing{}
 				}
 				return transport.Standing{Term: 1, Index: rank(w, machine)}
 			}
-			return yields(standing(own), standing(other))
+			return yields(standing(own), standing(other), isCalled)
 		}
 	}
 	for name, rule := range map[string]moveRule{
 		"more unknown moves": by(func(w *modelWorld, i int) uint64 { return uint64(bits.OnesCount8(w.directories[i].from)) }),
 		"more moves":         by(func(w *modelWorld, i int) uint64 { return uint64(w.directories[i].moves) }),
 		"the longer log":     by(func(w *modelWorld, i int) uint64 { return w.standing(i).Index }),
-		"the better log, accepted or not": func(w *modelWorld, own, other int) bool {
-			return yields(w.logs[modelMembers+own].position(), w.logs[modelMembers+other].position())
+		"the better log, accepted or not": func(w *modelWorld, own, other int, isCalled bool) bool {
+			return yields(w.logs[modelMembers+own].position(), w.logs[modelMembers+other].position(), isCalled)
 		},
 	} {
-		m := moveModel{rule: rule, machines: 2, entries: 3, terms: 2, copies: 2}
+		m := moveModel{rule: rule, machines: 3, entries: 3, terms: 2, copies: 2}
 		if violation := m.run(); violation == "" {
 			t.Errorf("the model accepts the rule %q", name)
 		} else {

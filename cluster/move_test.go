@@ -229,8 +229,58 @@ func TestMemberCannotEndTheBetterLog(t *testing.T) {
 		}
 		c.start(moved)
 		time.Sleep(10 * time.Second)
-		exits.want(c.t, "while a member prefers the stale directory")
+		exits.want(c.t, "after a member has preferred the stale directory", 1)
 	})
+}
+
+// Copies of all directories accept each other, and their log grows longer than that of production.
+func TestStagingClusterYieldsToProduction(t *testing.T) {
+	t.Parallel()
+	exits := &exitList{}
+	virtual(t, "bolt", 3, func(c *Config) {
+		exits.watch(c)
+		if c.AdvertiseCluster >= address(3) {
+			c.Peers = []string{address(3), address(4), address(5)}
+		}
+	}, func(c *virtualCluster) {
+		exits.network = c.network
+		c.lead(0)
+		c.createQueue(0, "q")
+		time.Sleep(time.Second)
+		separate := func(isApart bool) {
+			for original := range 3 {
+				for copied := 3; copied < 6; copied++ {
+					c.cutLink(original, copied, isApart)
+				}
+			}
+		}
+		separate(true)
+		for original := range 3 {
+			c.addCopy(original)
+		}
+		time.Sleep(15 * time.Second)
+		c.sendUntilConfirmed(3)
+		c.stop(3) // the mark must outlast a restart
+		c.start(3)
+		c.crash(5)
+		time.Sleep(5 * time.Second)
+		separate(false)
+		c.nodes[3].foundMemberAt(c.nodes[2].ID(), address(2)) // as with production's address in --peers
+		time.Sleep(10 * time.Second)
+		exits.want(c.t, "after a copy has called production", 3)
+	})
+}
+
+func TestCloneWithABetterLogYields(t *testing.T) {
+	t.Parallel()
+	m := mover{
+		config:   &Config{DataDir: t.TempDir(), AdvertiseCluster: "n1:9081", Exit: func(int, string) {}},
+		position: func() transport.Standing { return transport.Standing{Term: 9, Index: 9} },
+	}
+	worse := &transport.Standing{Term: 1, Index: 1}
+	if m.meet(transport.Twin{Address: "spare:9081", Standing: worse}) || !m.meet(transport.Twin{Address: "n1:9081", Standing: worse}) {
+		t.Error("a better log must win only against a process at another address")
+	}
 }
 
 func TestTwinWithoutAStanding(t *testing.T) {
@@ -251,7 +301,7 @@ func TestTwinWithoutAStanding(t *testing.T) {
 	} {
 		hasExited := false
 		m := mover{
-			config:   &Config{DataDir: t.TempDir(), Exit: func(int, string) { hasExited = true }},
+			config:   &Config{DataDir: t.TempDir(), AdvertiseCluster: "b", Exit: func(int, string) { hasExited = true }},
 			position: func() transport.Standing { return transport.Standing{Term: 1, Index: 1} },
 			level:    func() uint32 { return test.level }, move: test.move,
 		}

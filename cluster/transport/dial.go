@@ -31,7 +31,7 @@ func (p *Port) dialMember(ctx context.Context, id string, s service, timeout tim
 	if err != nil {
 		p.discard(conn)
 		if r, ok := errors.AsType[*rejection](err); ok && r.code == answerCopy {
-			p.opts.OnTwin(Twin{Finding: r.text, Standing: r.standing})
+			p.obeyMember(r)
 		}
 		return nil, fmt.Errorf("dial %s at %s: %w", id, conn.RemoteAddr(), err)
 	}

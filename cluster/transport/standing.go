@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"encoding/binary"
 	"io"
+	"strings"
 	"time"
 )
 
@@ -25,6 +26,7 @@ func (s Standing) Compare(other Standing) int {
 // Twin is another process with this node's key.
 type Twin struct {
 	Finding  string    // how this node has learned of the process, for operators
+	Address  string    // empty if the process is the caller
 	Standing *Standing // nil if the process has not told it
 	IsCaller bool      // the process has called this node, and not the other way round
 }
@@ -60,10 +62,19 @@ func (p *Port) Dismiss(ctx context.Context, address string) {
 		}
 		tellStanding(conn, p.opts.Standing())
 		if other := readStanding(conn); other != nil {
-			p.opts.OnTwin(Twin{Finding: twinFinding(address), Standing: other})
+			p.opts.OnTwin(Twin{Finding: twinFinding(address), Address: address, Standing: other})
 		}
 		return nil
 	})
+}
+
+// obeyMember follows a rejection by a member that prefers another process. If this process stays
+// and has the better log, it calls the other one, which could otherwise vote with the worse log.
+func (p *Port) obeyMember(r *rejection) {
+	twin := Twin{Finding: r.text, Address: strings.TrimPrefix(r.text, twinFinding("")), Standing: r.standing}
+	if !p.opts.OnTwin(twin) && r.standing != nil && p.opts.Standing().Compare(*r.standing) > 0 {
+		p.start(func() { p.Dismiss(p.ctx, twin.Address) })
+	}
 }
 
 // checkSuccessor accepts only a process that has this node's key.
@@ -77,7 +88,7 @@ func (p *Port) checkSuccessor(conn *tls.Conn) *rejection {
 	return nil
 }
 
-// serveDismiss answers only if this process stays, so that never both exit.
+// serveDismiss answers only if this process stays.
 func (p *Port) serveDismiss(c *memberConn) {
 	defer closeQuietly(c)
 	var mark uint32
