@@ -11,9 +11,6 @@ import (
 	"time"
 )
 
-// framesProtocol is the ALPN name of the cluster port. A member of 0.7 speaks another protocol to a node that does not offer it.
-const framesProtocol = "fastqueue.frames"
-
 // lengthBytes is the size of the big-endian length before each frame.
 const lengthBytes = 4
 

@@ -54,7 +54,6 @@ func (p *Port) serverConfig() *tls.Config {
 	return &tls.Config{
 		MinVersion:             tls.VersionTLS13,
 		Certificates:           []tls.Certificate{p.certificate},
-		NextProtos:             []string{framesProtocol},
 		ClientAuth:             tls.RequireAnyClientCert,
 		SessionTicketsDisabled: true, // every connection must show its key
 	}
@@ -66,7 +65,6 @@ func (p *Port) clientConfig(id string) *tls.Config {
 	return &tls.Config{
 		MinVersion:         tls.VersionTLS13,
 		Certificates:       []tls.Certificate{p.certificate},
-		NextProtos:         []string{framesProtocol},
 		InsecureSkipVerify: true, // there is no authority and no host name, so VerifyConnection replaces the default check
 		VerifyConnection: func(state tls.ConnectionState) error {
 			if id == "" {

@@ -30,7 +30,7 @@ const (
 	serviceRaft     service = 1
 	serviceRPC      service = 2
 	serviceJoin     service = 3
-	serviceAppend   service = 4 // only after both sides have agreed on framesProtocol
+	serviceAppend   service = 4
 	serviceDismiss  service = 5 // between two processes with the same key, see Dismiss
 	serviceStanding service = 6 // a member asks for the Standing of a process
 )
