@@ -177,6 +177,7 @@ func (c *comparison) startChildren(t *rapid.T, parent uint64, call *fsmpb.Wait) 
 		c.lease(t, children[0])
 	case "repeat":
 		for _, child := range children {
+			c.lease(t, child) // or the cancel would decline a commit
 			c.say(t, cancelJob(call.Queue, child))
 		}
 		c.say(t, returnJobs(c.model.nameOf(q), &fsmpb.MessageReturn{Receipt: &fsmpb.Receipt{Number: parent}}))

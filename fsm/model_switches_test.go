@@ -192,7 +192,6 @@ func (m *model) outlive(q *modelQueue, x *modelMessage) {
 	case x.place == "leased" && x.counted:
 		x.overdue = true
 	default:
-		m.note("a replacement expires while it waits", x.waitsFor != 0)
 		q.switches.expired++
 		m.finish(q, x, "expired", "")
 	}
