@@ -39,7 +39,7 @@ go list -f '{{$p := .ImportPath}}{{range .Imports}}{{$p}} {{.}}{{"\n"}}{{end}}' 
 
       # package below client/internal -> the others there that it may import
       hidden["apphook"] = hidden["batchcall"] = hidden["dryrun"] = hidden["joboutput"] = hidden["jsoncheck"] = hidden["retry"] = ""
-      hidden["stream"] = "retry"
+      hidden["dial"] = hidden["stream"] = "retry"
       hidden["worker"] = "apphook batchcall retry stream"
 
       # package -> other imports that it must not have
