@@ -68,7 +68,7 @@ class SafeRulesTest extends Fixture {
   @Test
   void unknownPropertiesStopTheStart() {
     set("fastqueue.edition=2", "fastqueue.app-defaults=true");
-    assertThat(startFails()).contains("fastqueue.edition", "fastqueue.app-defaults", "unbound");
+    assertThat(startFails()).contains("not know", "fastqueue.edition", "fastqueue.app-defaults");
   }
 
   @Test
