@@ -21,7 +21,12 @@ type intendedBreak struct {
 
 // intendedBreaks is the only list of exceptions. Each release empties it.
 var intendedBreaks = []intendedBreak{
-	{changelog: "The libraries and commands no longer know `edition`"},
+	{
+		changelog: "The libraries and commands no longer know `edition`",
+		findings: map[string][]string{
+			"TestSystemQuickFilesOfApply": {"$.queues.*.edition", "$.queues.*.workflow"},
+		},
+	},
 }
 
 func TestSystemQuickBreaksAreInTheChangelog(t *testing.T) {

@@ -62,7 +62,9 @@ func releasedValues(t *testing.T) map[string]string {
 		t.Fatal("docs/kubernetes.md has no values")
 	}
 	for i, block := range blocks {
-		all[fmt.Sprintf("example %d of the guide", i+1)] = block[1]
+		if !strings.HasPrefix(block[1], "apiVersion:") { // an object for kubectl
+			all[fmt.Sprintf("example %d of the guide", i+1)] = block[1]
+		}
 	}
 	var more map[string]string
 	must(t, yaml.Unmarshal([]byte(readFile(t, "testdata/helm_values.yaml")), &more))
