@@ -91,7 +91,7 @@ func TestSystemSingleNodeIsMigratedAfterCleanStop(t *testing.T) {
 	}
 	link := filepath.Join(c.Dir, "link") // as with DynamicUser of systemd
 	must(t, os.Symlink(n.DataDir, link))
-	c.run(n, script+" "+link, 0, "messages  15 (")
+	c.run(n, script+" "+link, 0, "messages    15 (")
 	must(t, filepath.Walk(n.DataDir, func(path string, info fs.FileInfo, err error) error {
 		if err == nil {
 			equal(t, "owner of "+path, int(info.Sys().(*syscall.Stat_t).Uid), owner)
