@@ -122,14 +122,14 @@ func (f facts) onlyFieldsOf(other facts) facts {
 var onlyInOlderReleases = regexp.MustCompile(`^/v1/auth/users \.users\[[^]]*\]\.(role|api_keys) = |\.queues\[[^]]*\]\.edition = 1$`)
 
 var (
-	timeOfState = regexp.MustCompile(`^(.*)\.(Since|Until) = `)
+	timeOfState = regexp.MustCompile(`^(.*)\.(Since|Until|Version) = `)
 	awaitsKey   = regexp.MustCompile(`^(.*)\.Progress = waits (until the earlier job with its key|for the result of job)`)
 )
 
 // requireContents ends the test unless the cluster still has all of its earlier contents.
 func (c *cluster) requireContents(when string, before facts) {
 	c.t.Helper()
-	// A job that awaits its key looks again each minute, which renews both of its times.
+	// A job that awaits its key looks again each minute, which renews its times and its version.
 	waiting := facts{}
 	for fact := range before {
 		if job := awaitsKey.FindStringSubmatch(fact); job != nil {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
@@ -31,6 +32,7 @@ func (u *upgrade) checkCommandLine(n *nodes.Node) {
 
 	id := strings.TrimSpace(fastqueue("", "send", queue, "typed"))
 	equal(t, "body for a command", strings.TrimSpace(fastqueue("", "receive", queue, "--exec", "cat", "--keep-output")), "typed")
-	equal(t, "output of a command", strings.TrimSpace(fastqueue("", "wait", queue, id, "--follow")), "typed")
+	output := collect(t, u.admin().Output(t.Context(), queue, client.ByID(id), 0))
+	equal(t, "output of a command", output, []client.OutputChunk{{Attempt: 1, Text: "typed", End: 5}})
 	fastqueue("", "cluster", "status")
 }
