@@ -126,19 +126,22 @@ func TestSystemOlderDirectoriesOpenAfterTheLatestRelease(t *testing.T) {
 		t.Run(release.Versions[commit], func(t *testing.T) {
 			t.Parallel()
 			data := unpackData(t, commit, "wal")
-			c := data.newNode(t, todaysSource(t))
+			first := max(slices.Index(release.Commits, release.Level6), slices.Index(release.Commits, commit)+1)
+			c := data.newNode(t, release.Source(t, release.Commits[first]))
 			n := c.Nodes[0]
 			flags := n.Flags
 			c.shortenLevelDelay()
-			for level, next := range release.Commits { // the position of a release is its level
-				if releasedSince(next, release.Level6) && next != commit {
-					c.start(programWithClock(t, release.Source(t, next)), n)
-					c.waitLevel(uint32(level))
-					c.stop(n)
-				}
-			}
-			n.Flags, n.Binary = flags, c.Binary
 			must(t, c.Open(t.Context()))
+			for level := first; level < fsm.MinLevel; level++ { // the position of a release is its level
+				c.waitLevel(uint32(level))
+				c.stop(n)
+				c.start(programWithClock(t, release.Source(t, release.Commits[level+1])), n)
+			}
+			c.waitLevel(fsm.MinLevel)
+			c.stop(n)
+
+			n.Flags, c.Binary = flags, programWithClock(t, todaysSource(t))
+			c.start(c.Binary, n)
 			c.upgradeAndUse(data)
 		})
 	}
