@@ -14,7 +14,7 @@ cd "$(dirname "$0")/.."
 scripts/go.sh build -tags faultclock -o "$out/fastqueue" ./cmd/fastqueue
 scripts/go.sh build -o "$out/torture" ./systemtest/torture
 
-last_release=cff73456
+last_release=07be6972
 source=${XDG_CACHE_HOME:-$HOME/.cache}/fastqueue/faults-$last_release # always the same path, for the build cache
 mkdir -p "$source"
 git archive "$last_release" | tar --extract --directory "$source"

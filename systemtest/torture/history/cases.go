@@ -6,10 +6,6 @@ import (
 	"strings"
 )
 
-// StepsLevel is the cluster level from which a worker begins steps. Below it, an upgrade is
-// unfinished and queues can have other rules, so the load sends no job with steps.
-const StepsLevel = 7
-
 // Cases counts the situations in which the guarantees from I25 on could have been violated.
 // A check without any has proved nothing.
 type Cases struct {
@@ -88,9 +84,8 @@ type caseCount struct {
 	count int
 }
 
-// counts returns the cases that can occur at a cluster level.
-func (c Cases) counts(level uint32) []caseCount {
-	all := append([]caseCount{
+func (c Cases) counts() []caseCount {
+	plain := []caseCount{
 		{"jobs found after their window (I25)", c.Named},
 		{"jobs replaced during their lease (I26)", c.Replaced},
 		{"groups at their rate (I27)", c.AtRate},
@@ -103,9 +98,6 @@ func (c Cases) counts(level uint32) []caseCount {
 		{"follow-up jobs at twice their quota (I39)", c.AtQuota},
 		{"receives from a paused queue (I41)", c.QueuePaused},
 		{"receives that passed a paused group (I41)", c.GroupPaused},
-	}, c.Limiters.counts()...)
-	if level < StepsLevel {
-		return all
 	}
 	ofSteps := []caseCount{
 		{"workers killed in a run (I28)", c.Killed},
@@ -135,13 +127,13 @@ func (c Cases) counts(level uint32) []caseCount {
 		{"replayed stops (I38)", c.ReplayedStops},
 		{"actions that lost a race (I44)", c.LostRaces},
 	}
-	return slices.Concat(all, ofSteps, c.StepPurchases.counts("steps"), c.CallPurchases.counts("calls"), c.Builds.counts(),
-		c.Searches.counts(), c.Customers.counts())
+	return slices.Concat(plain, c.Limiters.counts(), ofSteps, c.StepPurchases.counts("steps"), c.CallPurchases.counts("calls"),
+		c.Builds.counts(), c.Searches.counts(), c.Customers.counts())
 }
 
-// Missing returns the names of the cases of a cluster level that have not occurred.
-func (c Cases) Missing(level uint32) (names []string) {
-	for _, n := range c.counts(level) {
+// Missing returns the names of the cases that have not occurred.
+func (c Cases) Missing() (names []string) {
+	for _, n := range c.counts() {
 		if n.count == 0 {
 			names = append(names, n.name)
 		}
@@ -151,7 +143,7 @@ func (c Cases) Missing(level uint32) (names []string) {
 
 func (c Cases) String() string {
 	var parts []string
-	for _, n := range c.counts(StepsLevel) {
+	for _, n := range c.counts() {
 		parts = append(parts, fmt.Sprint(n.count, " ", n.name))
 	}
 	return strings.Join(parts, ", ")

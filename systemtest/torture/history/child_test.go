@@ -112,10 +112,3 @@ func TestCasesOfRetries(t *testing.T) {
 		t.Errorf("%s, want %s", s.h.Cases(), want)
 	}
 }
-
-func TestOlderClusterNeedsFewerCases(t *testing.T) {
-	older, all := Cases{}.Missing(StepsLevel-1), Cases{}.Missing(StepsLevel)
-	if len(older) == 0 || len(older) >= len(all) {
-		t.Errorf("an older cluster needs %q, and today's %q", older, all)
-	}
-}

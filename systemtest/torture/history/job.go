@@ -12,14 +12,10 @@ import (
 	"github.com/fastqueue/fastqueue/client"
 )
 
-// CancelsAllLevel is the cluster level from which a cancel by key takes all open jobs with that key, and not only the newest.
-const CancelsAllLevel = 7
-
 // Cancel deletes the messages that have a deduplication key.
 type Cancel struct {
 	Span
 	Queue, Job string
-	MayBeOld   bool // the cluster may have been below CancelsAllLevel
 	Outcome    Outcome
 	Code       string // error code if rejected
 }
@@ -106,15 +102,14 @@ type jobStep struct {
 type jobAction string
 
 const (
-	storeJob  jobAction = "send"       // only if no job is open
-	addJob    jobAction = "add"        // a send after the window, whatever is open
-	findJob   jobAction = "found"      // a receive showed the message
-	nameJob   jobAction = "named"      // a peek or a duplicate showed the message
-	deleteJob jobAction = "delete"     // by receipt
-	missJob   jobAction = "not found"  // by receipt
-	cancelJob jobAction = "cancel"     // by key
-	cancelOld jobAction = "old cancel" // likewise, but it may take only the newest job
-	noJob     jobAction = "no job"     // a cancel or peek found nothing, or all queues are empty
+	storeJob  jobAction = "send"      // only if no job is open
+	addJob    jobAction = "add"       // a send after the window, whatever is open
+	findJob   jobAction = "found"     // a receive showed the message
+	nameJob   jobAction = "named"     // a peek or a duplicate showed the message
+	deleteJob jobAction = "delete"    // by receipt
+	missJob   jobAction = "not found" // by receipt
+	cancelJob jobAction = "cancel"    // by key
+	noJob     jobAction = "no job"    // a cancel or peek found nothing, or all queues are empty
 )
 
 func (s *jobStep) String() string {
@@ -144,22 +139,10 @@ func (s *jobStep) apply(open []string) (ok bool, next []string) {
 		return true, open // an earlier attempt has deleted it
 	case missJob:
 		return at < 0, open
-	case cancelJob, cancelOld:
+	case cancelJob:
 		return len(open) > 0 || s.outcome == Unknown, nil
 	}
 	return len(open) == 0, nil
-}
-
-// outcomes returns each list of open jobs that a step can leave, or none if its response is wrong.
-func (s *jobStep) outcomes(open []string) []any {
-	switch ok, next := s.apply(open); {
-	case !ok:
-		return nil
-	case s.action == cancelOld && len(open) > 1:
-		return []any{next, open[:len(open)-1]}
-	default:
-		return []any{next}
-	}
 }
 
 // checkUniqueJobs searches for an order of the requests about each key that explains all
@@ -171,10 +154,10 @@ func (c *check) checkUniqueJobs() {
 			kind = WrongJob
 			c.countNamed(steps, c.h.queues[name.queue].KeyWindow)
 		}
-		model := porcupine.NondeterministicModel{
-			Init:  func() []any { return []any{[]string(nil)} },
+		model := porcupine.Model{
+			Init:  func() any { return []string(nil) },
 			Equal: func(a, b any) bool { return slices.Equal(a.([]string), b.([]string)) },
-			Step:  func(state, input, _ any) []any { return input.(*jobStep).outcomes(state.([]string)) },
+			Step:  func(state, input, _ any) (bool, any) { return input.(*jobStep).apply(state.([]string)) },
 		}
 		var events []porcupine.Operation
 		for _, s := range steps {
@@ -184,7 +167,7 @@ func (c *check) checkUniqueJobs() {
 			}
 			events = append(events, porcupine.Operation{Input: s, Call: s.Start.UnixNano(), Return: end})
 		}
-		switch porcupine.CheckOperationsTimeout(model.ToModel(), events, searchLimit) {
+		switch porcupine.CheckOperationsTimeout(model, events, searchLimit) {
 		case porcupine.Illegal:
 			var text strings.Builder
 			slices.SortFunc(steps, func(a, b *jobStep) int { return a.Start.Compare(b.Start) })
@@ -256,8 +239,6 @@ func (c *check) jobSteps() map[jobName][]*jobStep {
 	}
 	for _, x := range c.h.cancels {
 		switch {
-		case x.Outcome != Rejected && x.MayBeOld:
-			add(x.Queue, x.Job, x.Span, cancelOld, "", x.Outcome)
 		case x.Outcome != Rejected:
 			add(x.Queue, x.Job, x.Span, cancelJob, "", x.Outcome)
 		case x.Code == client.CodeMessageNotFound:

@@ -47,15 +47,9 @@ func TestKeyNamesItsNewestJob(t *testing.T) {
 		{"forgotten after the window", tell(func(s *story) { s.lookUp("", 5) }), WrongJob},
 		{"found after its end", tell(func(s *story) { s.lookUp("a", 25) }), WrongJob},
 		{"a cancel misses it", tell(func(s *story) { cancel(s, 5, Rejected).Code = client.CodeMessageNotFound }), WrongJob},
-		{"the older job is found", tell(func(s *story) { s.named("b", 2, ""); s.lookUp("a", 5); cancel(s, 6, OK).MayBeOld = true }), WrongJob},
+		{"the older job is found", tell(func(s *story) { s.named("b", 2, ""); s.lookUp("a", 5); cancel(s, 6, OK) }), WrongJob},
 		{"a cancel leaves the older job", tell(func(s *story) { s.named("b", 2, ""); cancel(s, 6, OK) }), WrongJob},
-		{"a cancel takes both jobs", func(s *story) { s.named("a", 0, ""); s.named("b", 2, ""); cancel(s, 6, OK).MayBeOld = true }, ""},
-		{"the older job is found after a cancel during an upgrade", tell(func(s *story) {
-			s.named("b", 2, "")
-			s.lookUp("b", 5)
-			cancel(s, 6, OK).MayBeOld = true
-			s.lookUp("a", 7)
-		}), ""},
+		{"a cancel takes both jobs", func(s *story) { s.named("a", 0, ""); s.named("b", 2, ""); cancel(s, 6, OK) }, ""},
 		{"a cancel takes the older job", func(s *story) {
 			s.named("a", 0, "")
 			s.named("b", 2, "")
@@ -199,8 +193,8 @@ func TestCases(t *testing.T) {
 			if findings, _ := s.h.Findings(); len(findings) > 0 {
 				t.Errorf("findings %q, want none", findings)
 			}
-			if got := s.h.Cases(); got != test.want || len(got.Missing(StepsLevel)) != test.missing {
-				t.Errorf("%s, missing %q; want %s", got, got.Missing(StepsLevel), test.want)
+			if got := s.h.Cases(); got != test.want || len(got.Missing()) != test.missing {
+				t.Errorf("%s, missing %q; want %s", got, got.Missing(), test.want)
 			}
 		})
 	}

@@ -1,9 +1,6 @@
 package history
 
-import (
-	"strings"
-	"testing"
-)
+import "testing"
 
 func TestPurchasesMustBalance(t *testing.T) {
 	for purchase, want := range map[Purchase]Kind{
@@ -29,15 +26,6 @@ func TestPurchasesMustBalance(t *testing.T) {
 		}
 		if counted := h.Cases() != (Cases{}); counted != (purchase.Charged && want == "") {
 			t.Errorf("%+v: counted %s", purchase, h.Cases())
-		}
-	}
-}
-
-func TestOlderClustersNeedNoPurchases(t *testing.T) {
-	for level, want := range map[uint32]int{StepsLevel - 1: 0, StepsLevel: 12} {
-		missing := strings.Join(Cases{}.Missing(level), ", ")
-		if strings.Count(missing, "I40") != want {
-			t.Errorf("level %d demands %s", level, missing)
 		}
 	}
 }

@@ -45,7 +45,7 @@ func (l *Load) buildRoles() []role {
 	handlers := func(s *stepWorker) []client.Handler { return []client.Handler{{Queue: buildsQueue, Job: s.runBuild}} }
 	return []role{
 		{2 * n, func(w *worker) func(context.Context) {
-			return w.fromStepsLevel((&buildOwner{worker: w, created: created, pushes: w.number}).step)
+			return (&buildOwner{worker: w, created: created, pushes: w.number}).step
 		}},
 		{2 * n, func(w *worker) func(context.Context) {
 			return whenSet(created, func(ctx context.Context) { w.runSteps(ctx, true, handlers) })

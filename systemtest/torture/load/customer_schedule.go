@@ -31,7 +31,7 @@ func (l *Load) customerRoles() []role {
 		return role{min(l.o.Steps, 1), func(w *worker) func(context.Context) {
 			created := create(w)
 			l.customers = append(l.customers, created)
-			return w.fromStepsLevel(created.step)
+			return created.step
 		}}
 	}
 	return []role{
@@ -126,9 +126,6 @@ func (d *digests) empty(ctx context.Context) {
 // finish makes room until each customer has a recent job. After a short round, it first waits for
 // the next full minute.
 func (d *digests) finish(ctx context.Context) {
-	if len(d.Customers) == 0 {
-		return // the cluster's level was too low
-	}
 	d.Stopped = time.Now()
 	ctx, cancel := context.WithTimeout(ctx, time.Minute+drainLimit)
 	defer cancel()

@@ -58,7 +58,5 @@
 // Two of five workers use only HTTP, two send their single writes on a stream, and one lets the client choose. Subscribers get
 // pushed jobs from most of the shared queues.
 //
-// The queues flows, parts, shop-*, sagas, purchases, inboxes, builds, labeled.* and digests.* are used only from history.StepsLevel.
-//
 // Several users share the work. Half of the clients retry until an election is over, and the others see every error.
 package load

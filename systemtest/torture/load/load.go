@@ -75,9 +75,8 @@ type Load struct {
 	aborted context.Context    // ends the requests in flight
 	running sync.WaitGroup
 
-	inFlight        atomic.Int64  // requests without a response
-	bodies          atomic.Int64  // number of message bodies so far
-	level           atomic.Uint32 // the highest one that the cluster has reported
+	inFlight        atomic.Int64 // requests without a response
+	bodies          atomic.Int64 // number of message bodies so far
 	begin           time.Time
 	lastWrite       atomic.Int64 // start of the latest acknowledged send, in nanoseconds since begin
 	lastStreamWrite atomic.Int64 // the same for the clients that use only streams
@@ -229,8 +228,8 @@ func (l *Load) workers() (all []*worker, err error) {
 		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.dieTwice }},
 		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.overfill }},
 		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.repairJobs }},
-		{l.o.Steps, func(w *worker) func(context.Context) { return w.fromStepsLevel(w.runMortalSteps) }},
-		{l.o.Steps, func(w *worker) func(context.Context) { return w.fromStepsLevel(w.newOwner().step) }},
+		{l.o.Steps, func(w *worker) func(context.Context) { return w.runMortalSteps }},
+		{l.o.Steps, func(w *worker) func(context.Context) { return w.newOwner().step }},
 		{l.o.Topics, func(w *worker) func(context.Context) { return w.withTopic(w.publish) }},
 		{l.o.Topics, func(w *worker) func(context.Context) { return w.withTopic(w.listenBriefly) }},
 		{min(l.o.Topics, 1), func(w *worker) func(context.Context) { return w.withTopic(w.listenAlways) }},
@@ -238,11 +237,11 @@ func (l *Load) workers() (all []*worker, err error) {
 		{min(l.o.Topics, 2), func(w *worker) func(context.Context) { return w.withTopic(w.newLeaver().step) }},
 		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.drainTeam }},
 		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.overflowOwnQueue }},
-		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.fromStepsLevel(w.claimKeys) }},
+		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.claimKeys }},
 	}
 	pipelines := []role{{min(l.o.Scenarios, 1), func(w *worker) func(context.Context) { return w.newPipeline().step }}}
 	pauses := []role{{4 * min(l.o.Scenarios, 1), func(w *worker) func(context.Context) { return w.pauseByJob }}}
-	races := []role{{4 * min(l.o.Scenarios, 1), func(w *worker) func(context.Context) { return w.fromStepsLevel(w.raceOperators) }}}
+	races := []role{{4 * min(l.o.Scenarios, 1), func(w *worker) func(context.Context) { return w.raceOperators }}}
 	for _, r := range slices.Concat(roles, l.shopRoles(), l.sagaRoles(), pipelines, l.purchaseRoles(), pauses, l.limiterRoles(), races, l.buildRoles(), l.customerRoles()) {
 		for range r.n {
 			w := &worker{Load: l, number: len(all), random: rand.New(rand.NewPCG(l.o.Seed, uint64(len(all)+1)))}
@@ -344,7 +343,7 @@ func (l *Load) Abort() {
 	l.Stop()
 }
 
-// ensureQueue creates a queue unless it exists. Unlike Client.EnsureQueue, it also works with nodes of the previous release.
+// ensureQueue creates a queue unless it exists.
 func (l *Load) ensureQueue(ctx context.Context, name string, settings client.QueueSettings) error {
 	_, err := l.allNodes.CreateQueue(ctx, name, settings)
 	if hasCode(err, client.CodeQueueExists) {

@@ -28,7 +28,7 @@ type Options struct {
 	// Named is the number of workers that find jobs by their keys, Replacers that of workers that replace jobs, and
 	// Rates that of workers with a rate for each group.
 	Named, Replacers, Rates int
-	// Steps is the number of workers that run jobs with steps, and of those that send them. They wait for history.StepsLevel.
+	// Steps is the number of workers that run jobs with steps, and of those that send them.
 	// With any, a fixed number of other workers send, run and retry orders, sagas, purchases, inboxes and builds,
 	// and use labels and customer schedules.
 	Steps int

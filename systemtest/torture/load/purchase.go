@@ -86,11 +86,8 @@ func (o *purchaseOwner) step(ctx context.Context) {
 	o.visitAll(ctx)
 }
 
-// createQueues reports whether the cluster has the level of steps, and now has their queues.
+// createQueues reports whether the queues now exist.
 func (o *purchaseOwner) createQueues(ctx context.Context) bool {
-	if !o.hasLevel(ctx, history.StepsLevel) {
-		return false
-	}
 	settings := client.QueueSettings{
 		MaxAttempts: 1_000, MaxLength: nodes.QueueLength, MaxRetryDelay: 1,
 	}
@@ -192,12 +189,12 @@ func (o *purchaseOwner) withdraw(ctx context.Context, p *purchase, stop stopFunc
 
 // finish runs all purchases to their end, and records their refunds.
 func (o *purchaseOwner) finish(ctx context.Context) {
-	if o.worker == nil || !o.hasLevel(ctx, history.StepsLevel) {
+	if o.worker == nil {
 		return
 	}
 	end := time.Now().Add(drainLimit)
 	hasTime := func() bool { return ctx.Err() == nil && time.Now().Before(end) }
-	for !o.created.Load() && hasTime() { // the level has only just risen
+	for !o.created.Load() && hasTime() {
 		o.step(ctx)
 	}
 	var workers sync.WaitGroup

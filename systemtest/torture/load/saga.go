@@ -80,11 +80,8 @@ func (o *sagaOwner) step(ctx context.Context) {
 	o.visitAll(ctx)
 }
 
-// createQueues reports whether the cluster has the level of steps, and now has their queues.
+// createQueues reports whether the queues now exist.
 func (o *sagaOwner) createQueues(ctx context.Context) bool {
-	if !o.hasLevel(ctx, history.StepsLevel) {
-		return false
-	}
 	for _, name := range []string{outboxQueue, noticesQueue, bookingsQueue, inboxesQueue, sagasQueue} {
 		settings := client.QueueSettings{MaxAttempts: 1_000, MaxLength: nodes.QueueLength, MaxRetryDelay: 1}
 		if name == sagasQueue {

@@ -38,7 +38,7 @@ func (w *worker) endIssuer(ctx context.Context) {
 		return func(ctx context.Context, api *client.Client) error {
 			rule := client.IssuerRule{Claims: map[string]string{"sub": subject}, Can: []string{can}}
 			_, err := api.SetIssuer(ctx, s.name, client.IssuerSettings{URL: server.URL, Audience: s.name, Rules: []client.IssuerRule{rule}})
-			if hasCode(err, client.CodeUpgradeUnfinished) || hasCode(err, client.CodeLimitReached) { // faults leave issuers behind
+			if hasCode(err, client.CodeLimitReached) { // faults leave issuers behind
 				s.stopped, err = true, nil
 			}
 			return err
@@ -61,6 +61,6 @@ func (w *worker) endIssuer(ctx context.Context) {
 	}
 	s.always(func(ctx context.Context, api *client.Client) error {
 		err := api.DeleteIssuer(ctx, s.name)
-		return ignoreIf(s.stopped && (hasCode(err, client.CodeIssuerNotFound) || hasCode(err, client.CodeUpgradeUnfinished)), err)
+		return ignoreIf(s.stopped && hasCode(err, client.CodeIssuerNotFound), err)
 	})
 }

@@ -66,7 +66,7 @@ func (w *worker) deleteWhileSending(ctx context.Context) {
 		deleted = api.DeleteQueueIfEmpty(ctx, s.name)
 		both.Wait()
 		return cmp.Or(ignoreIf(hasCode(sent, client.CodeQueueNotFound), sent),
-			ignoreIf(hasCode(deleted, client.CodeQueueNotEmpty) || hasCode(deleted, client.CodeUpgradeUnfinished), deleted))
+			ignoreIf(hasCode(deleted, client.CodeQueueNotEmpty), deleted))
 	})
 	if sent == nil && deleted == nil {
 		s.expect("a deletion", client.CodeQueueNotEmpty, history.Lost)

@@ -96,11 +96,8 @@ func (o *shopOwner) step(ctx context.Context) {
 	o.retryDeadOrders(ctx)
 }
 
-// createQueues reports whether the cluster has the level of steps, and now has its queues.
+// createQueues reports whether the queues now exist.
 func (o *shopOwner) createQueues(ctx context.Context) bool {
-	if !o.hasLevel(ctx, history.StepsLevel) {
-		return false
-	}
 	for _, name := range []string{
 		parkedQueue, refundsQueue, ordersQueue, parkedOrdersQueue,
 		itemsQueue, parkedItemsQueue, handledItemsQueue, movedItemsQueue, lateItemsQueue,

@@ -52,7 +52,7 @@ func (w *worker) useJob(ctx context.Context, job string) {
 
 // cancel deletes the job that a key names.
 func (w *worker) cancel(ctx context.Context, queue, job string) history.Outcome {
-	x := &history.Cancel{Queue: queue, Job: job, MayBeOld: w.Level() < history.CancelsAllLevel}
+	x := &history.Cancel{Queue: queue, Job: job}
 	var err error
 	x.Span, err = w.request(ctx, func(ctx context.Context) error { return w.api.Cancel(ctx, queue, client.ByKey(job)) })
 	x.Outcome, x.Code = w.outcomeOf("cancel", err, messageCodes())

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/fastqueue/fastqueue/client"
-	"github.com/fastqueue/fastqueue/systemtest/torture/history"
 	"github.com/fastqueue/fastqueue/systemtest/torture/load"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
@@ -96,12 +95,9 @@ func (r *round) checkCases() {
 	if r.Load.Named+r.Load.Replacers+r.Load.Rates+r.Load.Steps+r.Load.Topics == 0 {
 		return
 	}
-	if level := r.load.Level(); level < history.StepsLevel {
-		r.logf("I28 to I31, I35 to I38, I40 and I44 to I48 were not checked, because their features need a level above %d", level)
-	}
 	cases := r.load.History().Cases()
 	r.logf("checked %s", cases)
-	if missing := cases.Missing(r.load.Level()); len(missing) > 0 {
+	if missing := cases.Missing(); len(missing) > 0 {
 		r.result.inconclusive("the history has no %s", strings.Join(missing, ", no "))
 	}
 }
