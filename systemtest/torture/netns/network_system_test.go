@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -239,5 +240,37 @@ func TestSystemAddNode(t *testing.T) {
 	expect(t, server, "request")
 	if n.Flow(added, 0).Packets == 0 {
 		t.Error("the packets took another way")
+	}
+}
+
+func TestSystemNameServer(t *testing.T) {
+	n := open(t, 2)
+	names, err := NewNameServer(filepath.Join(t.TempDir(), "resolv.conf"))
+	check(t, err)
+	t.Cleanup(func() { check(t, names.Close()) })
+	_, err = names.Serve(n.Namespace(0))
+	check(t, err)
+	host, err := names.Serve(n.Namespace(1))
+	check(t, err)
+	lookUp := func(host string) string {
+		line := append(names.Prefix(), "getent", "hosts", host)
+		cmd := exec.CommandContext(t.Context(), line[0], line[1:]...)
+		cmd.Env = append(os.Environ(), "RES_OPTIONS=timeout:1 attempts:1")
+		var out strings.Builder
+		cmd.Stdout, cmd.Stderr = &out, &out
+		check(t, n.Namespace(0).Start(cmd))
+		_ = cmd.Wait() // a failed lookup prints nothing
+		return out.String()
+	}
+
+	if got, want := lookUp(host), n.Namespace(1).Addr().String(); !strings.HasPrefix(got, want+" ") {
+		t.Errorf("%s is %q, want %s", host, got, want)
+	}
+	if got := lookUp("unknown." + host); got != "" || names.Ignored() > 0 {
+		t.Errorf("an unknown name is %q, and %d queries were ignored", got, names.Ignored())
+	}
+	names.SetSilent(true)
+	if got := lookUp(host); got != "" || names.Ignored() == 0 {
+		t.Errorf("the silent server has answered %q, and ignored %d queries", got, names.Ignored())
 	}
 }

@@ -59,6 +59,10 @@ func (p *pipe) send(packet []byte) {
 	if r.Cut && p.cut(packet) {
 		return
 	}
+	if r.MTU > 0 && len(packet) > r.MTU {
+		p.flow.TooLarge++
+		return
+	}
 	if r.Loss > 0 && p.random.Float64() < r.Loss {
 		p.flow.Lost++
 		return

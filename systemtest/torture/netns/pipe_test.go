@@ -65,6 +65,18 @@ func TestPipeDeliversImmediatelyInOrder(t *testing.T) {
 	})
 }
 
+func TestPipeDropsPacketsAboveTheMTU(t *testing.T) {
+	inPipe(t, func(t *testing.T, p *pipe, arrived func() []arrival) {
+		p.set(Rule{MTU: packetBytes})
+		p.sendNumbered(2)
+		p.set(Rule{MTU: packetBytes - 1})
+		p.sendNumbered(3)
+		if got, c := arrived(), p.counters(); len(got) != 2 || c.TooLarge != 3 {
+			t.Errorf("arrived: %v, counted %+v", got, c)
+		}
+	})
+}
+
 func TestPipeDelaysInOrder(t *testing.T) {
 	inPipe(t, func(t *testing.T, p *pipe, arrived func() []arrival) {
 		p.set(Rule{Delay: time.Second})

@@ -11,6 +11,8 @@ type Rule struct {
 	OnlyFrom uint16
 	// Reset makes Cut reset each connection whose data it drops.
 	Reset bool
+	// MTU drops the packets with more bytes, and sends no ICMP message. 0 means no limit.
+	MTU int
 	// Loss and Double are the probabilities that a packet is lost or duplicated.
 	Loss, Double float64
 	// Delay is the additional latency, and Jitter the maximum of another, random one. Jitter can
@@ -29,6 +31,7 @@ type Flow struct {
 	Packets, Bytes uint64 // delivered
 	Cut            uint64 // dropped by Cut
 	Reset          uint64 // connections reset by Reset
+	TooLarge       uint64 // dropped by MTU
 	Lost           uint64 // dropped by Loss
 	Doubled        uint64 // delivered twice
 	Late           uint64 // delayed by Delay, Jitter or BytesPerSecond
@@ -41,7 +44,7 @@ func (f Flow) Sub(e Flow) Flow {
 	return Flow{
 		Packets: f.Packets - e.Packets, Bytes: f.Bytes - e.Bytes, Cut: f.Cut - e.Cut, Reset: f.Reset - e.Reset,
 		Lost: f.Lost - e.Lost, Doubled: f.Doubled - e.Doubled, Late: f.Late - e.Late,
-		Overtaken: f.Overtaken - e.Overtaken, Overflowed: f.Overflowed - e.Overflowed,
+		Overtaken: f.Overtaken - e.Overtaken, Overflowed: f.Overflowed - e.Overflowed, TooLarge: f.TooLarge - e.TooLarge,
 	}
 }
 
@@ -50,6 +53,6 @@ func (f Flow) Add(g Flow) Flow {
 	return Flow{
 		Packets: f.Packets + g.Packets, Bytes: f.Bytes + g.Bytes, Cut: f.Cut + g.Cut, Reset: f.Reset + g.Reset,
 		Lost: f.Lost + g.Lost, Doubled: f.Doubled + g.Doubled, Late: f.Late + g.Late,
-		Overtaken: f.Overtaken + g.Overtaken, Overflowed: f.Overflowed + g.Overflowed,
+		Overtaken: f.Overtaken + g.Overtaken, Overflowed: f.Overflowed + g.Overflowed, TooLarge: f.TooLarge + g.TooLarge,
 	}
 }
