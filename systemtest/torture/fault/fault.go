@@ -38,10 +38,10 @@ type Needs struct {
 // All returns new values of all faults.
 func All() []Fault {
 	return slices.Concat([]Fault{
-		newKillLeader(), newKillFollower(), newKillAll(), newPauseLeader(), newPauseFollower(), newTransfers(), newRollingRestart(), newUpgrade(), newTwoVersions(),
+		newKillLeader(), newKillFollower(), newKillAll(), newKillAllowed(), newPauseLeader(), newPauseFollower(), newTransfers(), newRollingRestart(), newUpgrade(), newTwoVersions(),
 		newLagLeads(), newWipeLeads(), newReplaceMember(), newAddMember(), newKillInChange(),
 		newSmallLogs(), newBackup(), newCopyOne(), newCopyAll(), newFrozenMove(), newBlockedStderr(), newSiteLost(),
-	}, proxyFaults(), streamFaults(), diskFaults(), damageFaults(), networkFaults(), clockFaults())
+	}, newSpareMachines(), proxyFaults(), streamFaults(), diskFaults(), damageFaults(), networkFaults(), clockFaults())
 }
 
 // Named returns new values of the named faults.

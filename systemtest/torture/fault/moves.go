@@ -42,7 +42,7 @@ func (f frozenMove) Inject(ctx context.Context, s *Scene) (e Evidence, err error
 	if e, err = s.inject(ctx, func() error { return errors.Join(old.Pause(), absent.Pause()) }); err != nil {
 		return e, err
 	}
-	if err := f.move(ctx, s, &e, old, moved); err != nil {
+	if err := moveNode(ctx, s, &e, old, moved); err != nil {
 		return e, err
 	}
 	nodes.Pause(ctx, s.Duration(100*time.Millisecond, 3*time.Second))
@@ -67,23 +67,28 @@ func (f frozenMove) Inject(ctx context.Context, s *Scene) (e Evidence, err error
 	if err := errors.Join(moved.Kill(), old.Wipe()); err != nil {
 		return e, err
 	}
-	if err := f.move(ctx, s, &e, moved, old); err != nil {
+	if err := moveNode(ctx, s, &e, moved, old); err != nil {
 		return e, err
 	}
 	e.Details = fmt.Sprintf("%s moved while %s was frozen, ended its predecessor, and moved back", old.Name, absent.Name)
 	return e, errors.Join(old.WaitReady(ctx), os.RemoveAll(elsewhere.Dir))
 }
 
-// move starts a node with a copy of another one's data directory, and waits for a confirmed write.
-func (f frozenMove) move(ctx context.Context, s *Scene, e *Evidence, from, to *nodes.Node) error {
+// moveNode starts a node with a copy of another one's data directory, and waits for a confirmed write.
+func moveNode(ctx context.Context, s *Scene, e *Evidence, from, to *nodes.Node) error {
 	if err := copyVolume(ctx, from, to.DataDir); err != nil {
 		return err
 	}
+	return resumeWith(ctx, s, e, to)
+}
+
+// resumeWith starts a node, and waits for a confirmed write.
+func resumeWith(ctx context.Context, s *Scene, e *Evidence, n *nodes.Node) error {
 	started := time.Now()
-	if err := to.Start(); err != nil {
+	if err := n.Start(); err != nil {
 		return err
 	}
-	return s.outageFrom(ctx, e, f.maxOutage, started, time.Now())
+	return s.outageFrom(ctx, e, defaultMaxOutage, started, time.Now())
 }
 
 // wakePredecessor continues the frozen process of a node that has moved, and waits until it has exited as a copy.

@@ -76,15 +76,13 @@ func (f partition) Prepare(_ context.Context, s *Scene) (func() error, error) {
 
 // Inject implements Fault.
 func (f partition) Inject(ctx context.Context, s *Scene) (Evidence, error) {
-	leader, err := s.Cluster.WaitLeader(ctx)
+	leader, follower, err := leaderAndFollower(ctx, s)
 	if err != nil {
 		return Evidence{}, err
 	}
 	if err := s.Cluster.LogIn(ctx); err != nil { // the token may expire during a long round
 		return Evidence{}, err
 	}
-	others := s.Cluster.Others(leader)
-	follower := others[s.Random.IntN(len(others))]
 	lasts := s.Duration(4*time.Second, 20*time.Second)
 	before := f.w.network.Total()
 	defer f.w.clear()
@@ -111,6 +109,13 @@ func (f partition) Inject(ctx context.Context, s *Scene) (Evidence, error) {
 			return e, err
 		}
 	}
+	vital := followersFirst(s.Cluster, leader, follower)
+	if f.isolated == nobody { // only the leader holds the cluster together
+		vital = leaderFirst(s.Cluster, leader)
+	}
+	if err := testTolerance(ctx, s, &e, e.injected, vital); err != nil {
+		return e, err
+	}
 	nodes.Pause(ctx, time.Until(e.At.Add(lasts)))
 	now, err := s.Cluster.WaitLeader(ctx)
 	if err != nil {
@@ -119,7 +124,10 @@ func (f partition) Inject(ctx context.Context, s *Scene) (Evidence, error) {
 	taken := f.w.network.Total().Sub(before).Cut
 	e.Details = fmt.Sprintf("%d packets dropped in %s; leader %s, then %s", taken, time.Since(e.At).Round(time.Second), leader.Name, now.Name)
 	e.Effective = e.Effective && taken >= minCutPackets && (f.isolated != theLeader || now != leader)
-	return e, f.w.heal(ctx, s)
+	if err := f.w.heal(ctx, s); err != nil {
+		return e, err
+	}
+	return e, awaitFullTolerance(ctx, s)
 }
 
 // checkRejects waits until a node without quorum is not ready. Then it checks that the node rejects

@@ -155,15 +155,20 @@ func (s *Scene) leader(ctx context.Context) (n *nodes.Node, view client.Cluster,
 
 // follower returns a random follower.
 func (s *Scene) follower(ctx context.Context) (*nodes.Node, error) {
-	leader, err := s.Cluster.WaitLeader(ctx)
-	if err != nil {
-		return nil, err
+	_, follower, err := leaderAndFollower(ctx, s)
+	return follower, err
+}
+
+// leaderAndFollower returns the leader and a random follower.
+func leaderAndFollower(ctx context.Context, s *Scene) (leader, follower *nodes.Node, err error) {
+	if leader, err = s.Cluster.WaitLeader(ctx); err != nil {
+		return nil, nil, err
 	}
 	others := s.Cluster.Others(leader)
 	if len(others) == 0 {
-		return nil, errors.New("the cluster has no follower")
+		return nil, nil, errors.New("the cluster has no follower")
 	}
-	return others[s.Random.IntN(len(others))], nil
+	return leader, others[s.Random.IntN(len(others))], nil
 }
 
 // victim returns the leader or a random follower.

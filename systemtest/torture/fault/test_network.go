@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"sync"
@@ -28,6 +29,7 @@ type testNetwork struct {
 	users   int        // faults that have not called release
 	seed    uint64
 	network *netns.Network
+	names   *netns.NameServer   // nil unless the nodes have host names
 	spaces  map[*nodes.Node]int // number of each node in network
 	proxies map[*nodes.Node]*proxy.Proxy
 }
@@ -35,11 +37,20 @@ type testNetwork struct {
 // networkFaults returns all faults between nodes, and between nodes and clients.
 func networkFaults() []Fault {
 	w := newTestNetwork()
-	return slices.Concat(newPartitions(w), newBadLinks(w), []Fault{newLostResponses(w)}, newClientLinks(w))
+	return slices.Concat(newPartitions(w), newBadLinks(w), []Fault{newLostResponses(w)}, newClientLinks(w),
+		[]Fault{newWrongMTU(w), newSlowCatchUp(w), newSilentDNS(w)})
 }
 
 func newTestNetwork() *testNetwork {
 	return &testNetwork{spaces: map[*nodes.Node]int{}, proxies: map[*nodes.Node]*proxy.Proxy{}}
+}
+
+// useNames makes the next call of prepare give host names to all nodes.
+func (w *testNetwork) useNames(s *Scene) (err error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.names, err = netns.NewNameServer(filepath.Join(s.Cluster.Dir, "resolv.conf"))
+	return err
 }
 
 // prepare creates the proxies and, if requested, the network. It also handles nodes that are added
@@ -86,18 +97,28 @@ func (w *testNetwork) place(n *nodes.Node) error {
 		}
 		w.proxies[n], n.Address = p, p.Addr()
 	}
-	if _, placed := w.spaces[n]; w.network == nil || placed {
+	if w.network == nil {
 		return nil
 	}
-	i, err := w.network.Add()
-	if err != nil {
-		return err
+	if _, placed := w.spaces[n]; !placed {
+		i, err := w.network.Add()
+		if err != nil {
+			return err
+		}
+		w.spaces[n] = i
 	}
-	w.spaces[n] = i
-	ns := w.network.Namespace(i)
+	ns := w.network.Namespace(w.spaces[n])
+	host := ns.Addr().String()
+	if w.names != nil {
+		var err error
+		if host, err = w.names.Serve(ns); err != nil {
+			return err
+		}
+		n.Prefix = w.names.Prefix()
+	}
 	n.Launch = ns.Start
 	n.HTTP = net.JoinHostPort("127.0.0.1", strconv.Itoa(spaceHTTP))
-	n.Peer = net.JoinHostPort(ns.Addr().String(), strconv.Itoa(spacePeer))
+	n.Peer = net.JoinHostPort(host, strconv.Itoa(spacePeer))
 	return nil
 }
 
@@ -125,6 +146,9 @@ func (w *testNetwork) release() error {
 	var errs []error
 	for _, p := range w.proxies {
 		errs = append(errs, p.Close())
+	}
+	if w.names != nil {
+		errs = append(errs, w.names.Close())
 	}
 	if network != nil {
 		if failed := network.Failed(); failed > 0 {
