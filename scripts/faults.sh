@@ -34,12 +34,12 @@ round() {
 # The first rounds have all faults but those that need the machine to themselves. The last one repeats short ones that leave outcomes unknown.
 rounds() {
   local seed
-  round "$1" 101 "$times" "$(between kill-leader site-lost),$(between cut-streams half-open-streams),clock-jump,clock-skew"
+  round "$1" 101 "$times" "$(between kill-leader move-home-boots),$(between cut-streams half-open-streams),clock-jump,clock-skew"
   round "$1" 201 "$times" "$(between write-error stall-follower),$(between slow-disks cut-log)"
   # These two need a new cluster. In a larger state, a compaction reads the damage before the backup or snapshot does.
   for seed in $(seq 221 $((220 + times))); do round "$1" "$seed" 1 unread-damage-join,unread-damage-backup; done
   round "$1" 301 "$times" cut-responses,forgotten-responses --node-flag=--snapshot-entries=10 --node-flag=--trailing-logs=5
-  round "$1" 401 "$times" "$(between isolate-leader reset-clients)"
+  round "$1" 401 "$times" "$(between isolate-leader slow-catch-up)"
   round "$1" 701 $((2 * times)) upgrade,kill-leader --binary "$out/released" --next-binary "$out/fastqueue" # there and back
   round "$1" 901 5 two-versions,kill-leader,kill-all,transfers,isolate-leader,lost-peer-responses --round-trip 2ms \
     --binary "$out/released" --next-binary "$out/fastqueue"
@@ -57,8 +57,10 @@ wait "$bolt" || status=1
 # distant-nodes and kill-follower allow no failed request, so their rounds get the machine to themselves. Beside
 # another cluster on slow CPUs, delayed packets miss the leader's timeout, and hashing a password can take seconds.
 # The faults of one slow disk compare latencies, which the load of another cluster would decide.
+# silent-dns gives host names to the nodes of its round, so the moves run again. Its mount namespaces would keep another round's disks mounted.
 for store in wal bolt; do
   round "$store" 211 "$times" "$(between slow-leader slow-reads-follower)"
+  round "$store" 451 "$times" "silent-dns,move-frozen,$(between move-back move-home-boots)"
   round "$store" 801 "$times" distant-nodes,kill-leader
   round "$store" 501 15 kill-leader,kill-follower,kill-all,transfers,replace-member,cut-streams,late-frames
 done
