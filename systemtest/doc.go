@@ -11,5 +11,5 @@
 //   - Clients: contract (workers), producers, libraries (as installed) and sdk (the AWS SDKs).
 //   - Earlier releases: compatibility and migration.
 //   - Measurements: bench, soak for slow growth, and scale for very large clusters.
-//   - Support: asroot, fixture, kubernetes and release.
+//   - Support: asroot, fixture, kubernetes, release and sandbox.
 package systemtest
