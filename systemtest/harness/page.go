@@ -36,7 +36,7 @@ func OpenPageAt(t *testing.T, path string, n *Node) *Page {
 }
 
 // BlocksOf returns the code blocks of a page. With a path such as "docs/workers.md#Run a shell script", it returns those of one section.
-func BlocksOf(t *testing.T, path string) (blocks []Example) {
+func BlocksOf(t testing.TB, path string) (blocks []Example) {
 	t.Helper()
 	path, heading, inSection := strings.Cut(path, "#")
 	text := fixture.RepositoryFile(t, path)

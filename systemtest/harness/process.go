@@ -76,12 +76,12 @@ func Must(t testing.TB, err error) {
 }
 
 // Eventually waits until a condition returns nil.
-func Eventually(t *testing.T, what string, condition func() error) {
+func Eventually(t testing.TB, what string, condition func() error) {
 	t.Helper()
 	EventuallyWithin(t, Patience, what, condition)
 }
 
-func EventuallyWithin(t *testing.T, limit time.Duration, what string, condition func() error) {
+func EventuallyWithin(t testing.TB, limit time.Duration, what string, condition func() error) {
 	t.Helper()
 	Must(t, nodes.Until(t.Context(), limit, what, condition))
 }

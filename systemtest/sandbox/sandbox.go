@@ -37,12 +37,15 @@ func Enter(t testing.TB, programs ...string) (inside bool) {
 	Need(t, programs...)
 	var output bytes.Buffer
 	args := append(testFlags(t), "-program="+harness.Program(t))
-	if err := runInside(args, io.MultiWriter(&output, t.Output())); err != nil {
-		t.Fatalf("in the sandbox: %v", err)
-	}
 	if b, ok := t.(*testing.B); ok {
+		if err := runInside(args, &output); err != nil {
+			b.Fatalf("in the sandbox: %v\n%s", err, &output)
+		}
 		reportMetrics(b, output.String())
 		return false
+	}
+	if err := runInside(args, io.MultiWriter(&output, t.Output())); err != nil {
+		t.Fatalf("in the sandbox: %v", err)
 	}
 	switch {
 	case strings.Contains(output.String(), "--- SKIP: "+t.Name()+" ("):
