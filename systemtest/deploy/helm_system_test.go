@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -23,96 +22,6 @@ import (
 )
 
 const chart = "../../deploy/helm/fastqueue"
-
-// TestSystemKubernetesGuide runs the commands of docs/kubernetes.md with real nodes.
-func TestSystemKubernetesGuide(t *testing.T) {
-	t.Parallel()
-	k := startKubelet(t)
-	k.linkDeploy()
-	guide, _, _ := strings.Cut(fixture.RepositoryFile(t, "docs/kubernetes.md"), restoreHeading)
-	var printed string
-	for _, b := range regexp.MustCompile("(?s)```(\\w+)\n(.*?)```").FindAllStringSubmatch(guide, -1) {
-		if b[1] == "yaml" {
-			must(t, os.WriteFile(filepath.Join(k.dir, "values.yaml"), []byte(harness.ReadText(t, filepath.Join(k.dir, "values.yaml"))+b[2]), 0o600))
-			continue
-		}
-		printed += k.mustBash(b[2], "FASTQUEUE_URL=http://"+k.service()) // instead of "kubectl port-forward"
-	}
-	for _, want := range []string{"emails.failed", "5 of 5 voters up", "All 3 pods are up to date", "fastqueue-3 is no longer a member"} {
-		if !strings.Contains(printed, want) {
-			t.Errorf("the commands did not print %q", want)
-		}
-	}
-	k.waitPods("the cluster has three nodes again", "0:registry.example/fastqueue:v2 1:registry.example/fastqueue:v2 2:registry.example/fastqueue:v2")
-	k.mustBash("fastqueue cluster status --wait | grep '3 of 3 voters up'", "FASTQUEUE_URL=http://"+k.service())
-}
-
-func (k *kubelet) linkDeploy() {
-	deploy, err := filepath.Abs("../../deploy")
-	must(k.t, err)
-	must(k.t, os.Symlink(deploy, filepath.Join(k.dir, "deploy")))
-	must(k.t, os.WriteFile(filepath.Join(k.dir, "values.yaml"), nil, 0o600))
-}
-
-// TestSystemKubernetesNodes starts the nodes and Jobs of a packaged chart, loses a node, and upgrades.
-func TestSystemKubernetesNodes(t *testing.T) {
-	t.Parallel()
-	k := startKubelet(t)
-	k.Helm("package", chart, "--version=1.0.0", "--app-version=v1", "--destination", k.dir)
-	must(t, os.WriteFile(filepath.Join(k.dir, "values.yaml"), []byte(`
-update: {image: kubectl}
-backups: {existingClaim: backups}
-trustedProxies: [10.1.0.0/16]
-metrics: {open: true}
-apply: {existingSecret: keys}
-config:
-  queues:
-    - {name: emails, max_length: 10000000}
-    - {name: old}
-  schedules:
-    - {name: nightly, queue: emails, cron: "0 2 * * *", message: {MessageBody: digest}}
-  api_keys:
-    - {name: mailer, can: [send emails], key_env: MAILER_KEY}
-`), 0o600))
-	k.mustBash(`echo "fqk_$(openssl rand -base64 32 | tr '+/' '-_' | tr -d =)" >key && kubectl create secret generic keys --from-literal=MAILER_KEY="$(cat key)"`)
-	k.mustBash("helm install fastqueue fastqueue-1.0.0.tgz --values values.yaml")
-	k.until("all nodes are ready", func() bool { return len(k.ready()) == 3 })
-	must(t, os.WriteFile(filepath.Join(k.dir, "ca.pem"), []byte(k.secret("fastqueue-tls")["ca.crt"]), 0o600))
-	password := k.secret("fastqueue")["admin-password"]
-	client := func(commands, want string) {
-		t.Helper()
-		urls := "https://" + k.addresses["fastqueue-0"] + ",https://" + k.addresses["fastqueue-1"] + ",https://" + k.addresses["fastqueue-2"]
-		got := k.mustBash(commands, "FASTQUEUE_URL="+urls, "FASTQUEUE_CA_FILE=ca.pem", "FASTQUEUE_USERNAME=admin", "FASTQUEUE_PASSWORD="+password)
-		if !strings.Contains(got, want) {
-			t.Fatalf("%s printed %q, want %q", commands, got, want)
-		}
-	}
-	client("fastqueue cluster status --wait && env -u FASTQUEUE_USERNAME fastqueue send emails before --api-key-file key && fastqueue schedule list", "nightly")
-	client("fastqueue queue list -o json", "10000000")
-
-	k.down = "fastqueue-0"
-	must(t, k.running[k.down].Kill())
-	client("fastqueue send emails during && fastqueue receive emails --delete --wait 20s", "before")
-	delete(k.running, k.down)
-	k.down = ""
-	client("fastqueue cluster status --wait", "3 of 3 voters up")
-	k.until("all nodes are ready", func() bool { return len(k.ready()) == 3 })
-
-	k.fewest = 3
-	k.mustBash(`helm upgrade fastqueue fastqueue-1.0.0.tgz --values values.yaml --timeout 7m --set image.tag=v2,apply.prune=true \
-		--set-json 'config.queues=[{"name": "emails"}, {"name": "new"}]'`)
-	k.waitPods("the Job has replaced all pods", "0:fastqueue:v2 1:fastqueue:v2 2:fastqueue:v2")
-	if k.fewest != 2 {
-		t.Errorf("%d nodes were running at one time, want 2", k.fewest)
-	}
-	client("fastqueue receive emails --delete --wait 20s", "during")
-	client("fastqueue queue list --prefix new; fastqueue queue list >list; if grep -w old list; then exit 1; fi", "new")
-
-	out, code := k.bash(`helm upgrade fastqueue fastqueue-1.0.0.tgz --reuse-values --set-json 'config.queues=[{"name": "emails", "max_atempts": 1}]'`)
-	if code == 0 || !strings.Contains(out, "fastqueue-apply") || k.Kubectl("get", "job/fastqueue-apply", "--output=jsonpath={.status.failed}") != "1" {
-		t.Errorf("a typo must fail the upgrade after one attempt: exit code %d, %s", code, out)
-	}
-}
 
 // TestSystemKubernetesChart gives the chart to the API server. No node runs.
 func TestSystemKubernetesChart(t *testing.T) {

@@ -3,10 +3,10 @@
 package deploy
 
 import (
-	"cmp"
-	"encoding/base64"
+	"context"
+	"encoding/json"
 	"fmt"
-	"net/http"
+	"math"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -16,278 +16,164 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fastqueue/fastqueue/systemtest/fixture"
+	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/internal/version"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
+	"github.com/fastqueue/fastqueue/systemtest/kubernetes"
+	"github.com/fastqueue/fastqueue/systemtest/sandbox"
+	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
+	"github.com/fastqueue/fastqueue/systemtest/traffic"
 )
 
-const defaultNamespace = "/api/v1/namespaces/default/"
+// oneMachine has the values that let five nodes share a small machine.
+const oneMachine = `
+spread: {machines: preferred}
+resources: {requests: {cpu: 100m, memory: 128Mi}}
+`
 
-// podAddress matches NAME-0.NAME-peers with a port, in any domain of the tests.
-var podAddress = regexp.MustCompile(`(([a-z-]+)-[0-6]\.([a-z-]+)-peers)(?:\.[a-z.]+\.example)?(:908[01])`)
-
-// kubelet runs the pods of the namespace "default" as processes. It changes only their paths and addresses: volumes become
-// directories, and host names become ports on loopback. It works only during until and bash.
-type kubelet struct {
+// operator runs the chart on a real machine, from a directory with values.yaml and the folder deploy.
+type operator struct {
 	controlPlane
-	dir       string
-	running   map[string]*runningPod // by name
-	addresses map[string]string      // on loopback, by HOST:PORT of a pod
-	down      string                 // a pod whose machine has failed
-	fewest    int                    // nodes that have started and still run, at any time since a test has set it
+	machine *kubernetes.Machine
+	shell   *sandbox.Shell
 }
 
-type runningPod struct {
-	*harness.Process
-	uid, status string
-	stopping    bool
-}
-
-// podObject is what the kubelet reads of a pod.
-type podObject struct {
-	Metadata struct {
-		Name, UID string
-		Labels    map[string]string
-	}
-	Spec struct {
-		Hostname, Subdomain, ServiceAccountName string
-		Containers                              []podContainer
-		AutomountServiceAccountToken            bool
-		Volumes                                 []podVolume
-	}
-}
-
-type podContainer struct {
-	Name          string
-	Command, Args []string
-	Env           []struct {
-		Name, Value string
-		ValueFrom   struct {
-			FieldRef     struct{ FieldPath string }
-			SecretKeyRef struct{ Name, Key string }
-		}
-	}
-	EnvFrom        []struct{ SecretRef struct{ Name string } }
-	VolumeMounts   []struct{ Name, MountPath string }
-	ReadinessProbe struct{ HTTPGet struct{ Path string } }
-}
-
-type podVolume struct {
-	Name   string
-	Secret struct {
-		SecretName string
-		Items      []struct{ Key, Path string }
-	}
-	ConfigMap             struct{ Name string }
-	PersistentVolumeClaim struct{ ClaimName string }
-}
-
-func startKubelet(t *testing.T, controllers ...string) *kubelet {
+// startOperator starts Kubernetes with the strictest Pod Security level, and with the image that
+// the chart uses by default.
+func startOperator(t *testing.T) *operator {
 	t.Helper()
-	harness.Program(t)
-	return &kubelet{controlPlane: startKubernetes(t, controllers...), dir: t.TempDir(), running: map[string]*runningPod{}, addresses: map[string]string{}}
+	m := kubernetes.StartMachine(t)
+	o := &operator{controlPlane{m.Cluster, t}, m, m.Shell}
+	o.shell.Run("kubectl label namespace/default pod-security.kubernetes.io/enforce=restricted")
+	m.LoadImage(sandbox.Image(t, "../..", harness.Program(t), "v"+version.Number))
+	o.checkOut("../..")
+	o.addValues(oneMachine)
+	return o
 }
 
-// until runs the pods until a condition holds.
-func (k *kubelet) until(what string, condition func() bool) {
-	k.t.Helper()
-	harness.EventuallyWithin(k.t, 8*time.Minute, what, func() error {
-		time.Sleep(200 * time.Millisecond) // spares the API server
-		if k.sync(); !condition() {
-			return fmt.Errorf("ready are %v", k.ready())
-		}
-		return nil
-	})
+// checkOut makes the folder deploy that of a checkout.
+func (o *operator) checkOut(checkout string) {
+	deploy, err := filepath.Abs(filepath.Join(checkout, "deploy"))
+	must(o.t, err)
+	o.shell.Run("ln --symbolic --force --no-target-directory '" + deploy + "' deploy")
 }
 
-// bash runs commands in the kubelet's directory, and returns their output and exit code.
-func (k *kubelet) bash(commands string, env ...string) (string, int) {
-	k.t.Helper()
-	env = slices.Concat(k.Env, env, []string{"XDG_CONFIG_HOME=" + k.dir, "PATH=" + filepath.Dir(harness.Program(k.t)) + ":" + os.Getenv("PATH")})
-	p := harness.StartProcess(k.t, commands, "bash", env, []string{"-euo", "pipefail", "-c", "cd \"$0\"\n" + commands, k.dir})
-	k.until(commands, p.Exited)
-	return p.Output(), p.MustWait()
+func (o *operator) addValues(text string) {
+	file, err := os.OpenFile(filepath.Join(o.shell.Dir, "values.yaml"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+	must(o.t, err)
+	defer file.Close()
+	_, err = fmt.Fprintln(file, text)
+	must(o.t, err)
 }
 
-func (k *kubelet) mustBash(commands string, env ...string) string {
-	k.t.Helper()
-	out, code := k.bash(commands, env...)
-	if code != 0 {
-		k.t.Fatalf("%s: exit code %d", commands, code)
-	}
-	return out
-}
-
-func (k *kubelet) ready() (names []string) {
-	for name, p := range k.running {
-		if p.status == "True" && !p.stopping {
-			names = append(names, name)
+// follow runs a section of docs/kubernetes.md, and returns the output of its commands.
+func (o *operator) follow(section string) (printed string) {
+	o.t.Helper()
+	for _, block := range harness.BlocksOf(o.t, "docs/kubernetes.md#"+section) {
+		if block.Language == "yaml" {
+			o.addValues(block.Text)
+		} else {
+			printed += o.runForwarded(block.Text) + "\n"
 		}
 	}
-	return names
+	return printed
 }
 
-// sync stops the processes of deleted pods, starts those of new pods, and reports their status.
-func (k *kubelet) sync() {
-	var list struct{ Items []podObject }
-	must(k.t, k.Get(defaultNamespace+"pods", &list))
-	alive := 0
-	for name, p := range k.running {
-		if !p.stopping && !slices.ContainsFunc(list.Items, func(o podObject) bool { return o.Metadata.UID == p.uid }) {
-			p.stopping = true
-			p.MustSignal(syscall.SIGTERM)
-		}
-		if p.stopping && p.Exited() {
-			delete(k.running, name)
-		} else if !p.stopping && p.status != "" && p.status != "starting" && !p.Exited() && k.addresses[name] != "" {
-			alive++
-		}
+// runForwarded runs commands, with the guide's "kubectl port-forward" if they need it.
+func (o *operator) runForwarded(commands string) string {
+	o.t.Helper()
+	if regexp.MustCompile(`(?m)^fastqueue `).MatchString(commands) {
+		// It forwards to one pod, and ends with that pod. The reader would then start it again.
+		forward := harness.StartProcess(o.t, "port-forward", "bash", o.shell.Env, []string{"-c",
+			`trap 'kill $!; wait; exit' TERM; while true; do kubectl port-forward service/fastqueue 9080 & wait $!; sleep 0.2; done`})
+		defer forward.MustWait()
+		defer forward.MustSignal(syscall.SIGTERM)
+		forward.Says("Forwarding from")
 	}
-	k.fewest = min(k.fewest, alive)
-	for _, o := range list.Items {
-		if k.running[o.Metadata.Name] == nil && o.Metadata.Name != k.down {
-			k.running[o.Metadata.Name] = &runningPod{Process: k.start(o), uid: o.Metadata.UID}
-		}
-		if p := k.running[o.Metadata.Name]; p != nil && !p.stopping {
-			k.report(o, p)
-		}
-	}
+	return o.shell.Run(commands)
 }
 
-func (k *kubelet) report(o podObject, p *runningPod) {
-	c, status, patch := o.Spec.Containers[0], "False", ""
-	if o.Spec.Subdomain == "" { // of a Job
-		if !p.Exited() {
-			return
-		}
-		status = map[bool]string{true: "Succeeded", false: "Failed"}[p.MustWait() == 0]
-		patch = fmt.Sprintf(`{"phase": %q, "containerStatuses": [{"name": %q, "state": {"terminated": {"exitCode": %d, "finishedAt": %q}}}]}`,
-			status, c.Name, p.MustWait(), time.Now().UTC().Format(time.RFC3339))
-	} else {
-		if p.Exited() && o.Metadata.Name != k.down {
-			k.t.Fatalf("%s has ended: %s", o.Metadata.Name, p.Result())
-		}
-		if resp, err := (&http.Client{Timeout: harness.Patience}).Get("http://" + k.addresses[o.Metadata.Name] + c.ReadinessProbe.HTTPGet.Path); err == nil {
-			resp.Body.Close()
-			if resp.StatusCode == http.StatusOK {
-				status = "True"
+// asAdmin returns the first commands of a script whose "fastqueue" uses a Service of the chart. They
+// also write the file ca.pem.
+func (o *operator) asAdmin(service, secret string) string {
+	o.t.Helper()
+	caFile := filepath.Join(o.shell.Dir, "ca.pem")
+	must(o.t, os.WriteFile(caFile, []byte(o.secret(service + "-tls")["ca.crt"]), 0o600))
+	return fmt.Sprintf("export FASTQUEUE_URL=%s FASTQUEUE_CA_FILE=ca.pem FASTQUEUE_USERNAME=admin FASTQUEUE_PASSWORD='%s'\n",
+		serviceURL(service), o.secret(secret)["admin-password"])
+}
+
+func serviceURL(service string) string { return "https://" + service + ".default.svc:9080" }
+
+// admin runs commands that must succeed as the admin of the release "fastqueue".
+func (o *operator) admin(commands string) string {
+	o.t.Helper()
+	return o.shell.Run(o.asAdmin("fastqueue", "fastqueue") + commands)
+}
+
+// awaitVoters waits until the release "fastqueue" has this number of ready pods and of voters.
+func (o *operator) awaitVoters(n int) {
+	o.t.Helper()
+	o.machine.Await(fmt.Sprintf("%skubectl wait statefulset/fastqueue --for 'jsonpath={.status.readyReplicas}=%d'\n"+
+		"fastqueue cluster status --wait | grep '%[2]d of %[2]d voters up'", o.asAdmin("fastqueue", "fastqueue"), n))
+}
+
+// clientConfig returns the settings of a program in the cluster, with a new API key.
+func (o *operator) clientConfig() client.Config {
+	o.t.Helper()
+	key := o.admin("fastqueue auth api-key create program --can 'manage *'")
+	return traffic.Config(o.t, filepath.Join(o.shell.Dir, "ca.pem"), key, serviceURL("fastqueue"))
+}
+
+// status returns the cluster as one of its nodes sees it.
+func (o *operator) status() (status client.Cluster) {
+	o.t.Helper()
+	must(o.t, json.Unmarshal([]byte(o.admin("fastqueue cluster status --output json")), &status))
+	return status
+}
+
+// fewestReady returns the lowest number of nodes that were ready and not stopping during an action.
+func (o *operator) fewestReady(action func()) int {
+	ctx, cancel := context.WithCancel(o.t.Context())
+	defer cancel()
+	result := make(chan int, 1)
+	go func() {
+		fewest := math.MaxInt
+		for ; ctx.Err() == nil; nodes.Pause(ctx, 500*time.Millisecond) {
+			if ready, err := o.readyNodes(); err == nil {
+				fewest = min(fewest, ready)
 			}
 		}
-		patch = fmt.Sprintf(`{"phase": "Running", "conditions": [{"type": "Ready", "status": %q, "lastTransitionTime": %q}]}`,
-			status, time.Now().UTC().Format(time.RFC3339))
-		if status == "False" && (p.status == "" || p.status == "starting") {
-			status = "starting"
-		}
-	}
-	// The patch fails if the pod has just been deleted.
-	if status != p.status && k.Patch(defaultNamespace+"pods/"+o.Metadata.Name+"/status", fmt.Sprintf(`{"metadata": {"uid": %q}, "status": %s}`, p.uid, patch)) == nil {
-		p.status = status
-	}
+		result <- fewest
+	}()
+	action()
+	cancel()
+	return <-result
 }
 
-func (k *kubelet) start(o podObject) *harness.Process {
-	c := o.Spec.Containers[0]
-	var env, variables, local []string
-	for _, from := range c.EnvFrom {
-		for name, value := range k.secret(from.SecretRef.Name) {
-			env = append(env, name+"="+value)
+func (o *operator) readyNodes() (ready int, err error) {
+	type condition struct{ Type, Status string }
+	var pods struct {
+		Items []struct {
+			Metadata struct{ DeletionTimestamp string }
+			Status   struct{ Conditions []condition }
 		}
 	}
-	for _, mount := range c.VolumeMounts {
-		i := slices.IndexFunc(o.Spec.Volumes, func(v podVolume) bool { return v.Name == mount.Name })
-		local = append(local, mount.MountPath+"/", k.mount(o.Spec.Volumes[i])+"/")
-	}
-	for _, e := range c.Env {
-		value := strings.NewReplacer(local...).Replace(e.Value)
-		if from := e.ValueFrom.SecretKeyRef; from.Name != "" {
-			value = k.secret(from.Name)[from.Key]
-		} else if e.ValueFrom.FieldRef.FieldPath == "metadata.name" {
-			value = o.Metadata.Name
-		}
-		env, variables = append(env, e.Name+"="+value), append(variables, "$("+e.Name+")", value)
-	}
-	if o.Spec.ServiceAccountName != "" {
-		env = append(env, "KUBECONFIG="+k.Kubeconfig(k.Token(o.Spec.ServiceAccountName)))
-	}
-	if app := o.Metadata.Labels["app"]; app != "" {
-		k.Kubectl("get", "service", o.Spec.Subdomain)
-		if o.Spec.AutomountServiceAccountToken {
-			env = append(env, "FASTQUEUE_KUBERNETES_URL="+k.URL, "FASTQUEUE_KUBERNETES_CREDENTIALS="+k.Credentials(cmp.Or(o.Spec.ServiceAccountName, "default")))
-		}
-		host := o.Spec.Hostname + "." + o.Spec.Subdomain
-		local = append(local, "0.0.0.0:9080", k.address(host+":9080"), "0.0.0.0:9081", k.address(host+":9081"))
-		k.addresses[o.Metadata.Name] = k.address(host + ":9080")
-	} else {
-		local = append(local, "//fastqueue:9080", "//"+k.service())
-	}
-	command := slices.Concat(c.Command, c.Args)
-	for i, word := range command {
-		command[i] = strings.NewReplacer(local...).Replace(strings.NewReplacer(variables...).Replace(word))
-		command[i] = podAddress.ReplaceAllStringFunc(command[i], func(address string) string {
-			if part := podAddress.FindStringSubmatch(address); part[2] == part[3] {
-				return k.address(part[1] + part[4])
-			}
-			return address
-		})
-		if strings.Contains(command[i], ":908") {
-			k.t.Fatalf("%s has an address that is no pod and no Service: %s", o.Metadata.Name, word)
+	err = o.Get(defaultNamespace+"pods?labelSelector=app=fastqueue", &pods)
+	for _, pod := range pods.Items {
+		if pod.Metadata.DeletionTimestamp == "" && slices.Contains(pod.Status.Conditions, condition{"Ready", "True"}) {
+			ready++
 		}
 	}
-	if len(c.Command) == 0 {
-		command = slices.Insert(command, 0, harness.Program(k.t))
-	}
-	return harness.StartProcess(k.t, o.Metadata.Name, command[0], append(env, "XDG_CONFIG_HOME="+k.t.TempDir()), command[1:])
+	return ready, err
 }
 
-func (k *kubelet) address(name string) string {
-	if k.addresses[name] == "" {
-		k.addresses[name] = fixture.FreeAddress(k.t)
-	}
-	return k.addresses[name]
-}
-
-// service returns the address of a ready node. Without one, it returns that of the first node, which a waiting Job reaches later.
-func (k *kubelet) service() string {
-	if ready := k.ready(); len(ready) > 0 {
-		return k.addresses[slices.Min(ready)]
-	}
-	return k.address("fastqueue-0.fastqueue-peers:9080")
-}
-
-// mount returns a directory with the files of a volume.
-func (k *kubelet) mount(v podVolume) string {
-	dir := k.t.TempDir()
-	var files struct{ Data map[string]string }
-	switch {
-	case v.PersistentVolumeClaim.ClaimName != "":
-		// A new claim of the same name is empty. One that the test has not created has no UID.
-		name := v.PersistentVolumeClaim.ClaimName
-		dir = filepath.Join(k.dir, name+k.Kubectl("get", "pvc", name, "--ignore-not-found", "--output=jsonpath={.metadata.uid}"))
-		must(k.t, os.MkdirAll(filepath.Join(dir, "lost+found"), 0o700))
-	case v.ConfigMap.Name != "":
-		must(k.t, k.Get(defaultNamespace+"configmaps/"+v.ConfigMap.Name, &files))
-	case v.Secret.SecretName != "":
-		files.Data = k.secret(v.Secret.SecretName)
-	}
-	paths := map[string]string{}
-	for _, item := range v.Secret.Items {
-		paths[item.Key] = item.Path
-	}
-	for key, text := range files.Data {
-		if len(paths) == 0 || paths[key] != "" {
-			must(k.t, os.WriteFile(filepath.Join(dir, cmp.Or(paths[key], key)), []byte(text), 0o600))
+// expect fails the test unless an output contains each of the texts.
+func expect(t *testing.T, output string, texts ...string) {
+	t.Helper()
+	for _, text := range texts {
+		if !strings.Contains(output, text) {
+			t.Errorf("want %q in:\n%s", text, output)
 		}
 	}
-	return dir
-}
-
-func (k controlPlane) secret(name string) map[string]string {
-	k.t.Helper()
-	var secret struct{ Data map[string]string }
-	must(k.t, k.Get(defaultNamespace+"secrets/"+name, &secret))
-	for key, value := range secret.Data {
-		text, err := base64.StdEncoding.DecodeString(value)
-		must(k.t, err)
-		secret.Data[key] = string(text)
-	}
-	return secret.Data
 }

@@ -3,6 +3,7 @@
 package deploy
 
 import (
+	"encoding/base64"
 	"fmt"
 	"slices"
 	"strings"
@@ -15,11 +16,13 @@ import (
 	"github.com/fastqueue/fastqueue/systemtest/release"
 )
 
+const defaultNamespace = "/api/v1/namespaces/default/"
+
 // TestSystemKubernetesUpdateKeepsTheQuorum gives deploy/kubernetes.yaml to the real API server and controllers. The test takes
 // the part of the machines: it says which pods are ready.
 func TestSystemKubernetesUpdateKeepsTheQuorum(t *testing.T) {
 	t.Parallel()
-	k := startKubernetes(t)
+	k := controlPlane{kubernetes.Start(t, "statefulset", "disruption"), t}
 	k.Kubectl("apply", "--filename", release.Source(t, release.Latest)+"/deploy/kubernetes.yaml")
 	k.Kubectl("apply", "--filename", "../../deploy/kubernetes.yaml") // also changes what a release has created
 	k.Kubectl("delete", "statefulset/fastqueue")
@@ -57,15 +60,10 @@ func TestSystemKubernetesUpdateKeepsTheQuorum(t *testing.T) {
 	}
 }
 
-// controlPlane is Kubernetes without machines.
+// controlPlane asks the API server about the objects of the chart.
 type controlPlane struct {
 	*kubernetes.Cluster
 	t *testing.T
-}
-
-func startKubernetes(t *testing.T, controllers ...string) controlPlane {
-	t.Helper()
-	return controlPlane{kubernetes.Start(t, append(controllers, "statefulset", "disruption", "job")...), t}
 }
 
 // pods returns the number and the image of each pod. That of this version is "default".
@@ -100,4 +98,16 @@ func (k controlPlane) setReady(pod int, ready bool) {
 	status := fmt.Sprintf(`{"status": {"phase": "Running", "conditions": [{"type": "Ready", "status": %q, "lastTransitionTime": %q}]}}`,
 		map[bool]string{true: "True", false: "False"}[ready], time.Now().UTC().Format(time.RFC3339))
 	k.Kubectl("patch", "pod", fmt.Sprint("fastqueue-", pod), "--subresource=status", "--patch", status)
+}
+
+func (k controlPlane) secret(name string) map[string]string {
+	k.t.Helper()
+	var secret struct{ Data map[string]string }
+	must(k.t, k.Get(defaultNamespace+"secrets/"+name, &secret))
+	for key, value := range secret.Data {
+		text, err := base64.StdEncoding.DecodeString(value)
+		must(k.t, err)
+		secret.Data[key] = string(text)
+	}
+	return secret.Data
 }

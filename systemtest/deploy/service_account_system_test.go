@@ -245,30 +245,17 @@ func (a *accounts) workers() {
 	stop("expired", "none")
 }
 
-// TestSystemKubernetesIssuerInTheChart installs the chart with an issuer, whose keys the nodes read with the token of their pod.
+// TestSystemKubernetesIssuerInTheChart checks that the pods get a token only if an issuer needs it.
 func TestSystemKubernetesIssuerInTheChart(t *testing.T) {
 	t.Parallel()
-	k := startKubelet(t)
 	for values, want := range map[string]bool{
 		"config.queues[0].name=a": false, "config.issuers[0].login=true": false, "config.issuers[0].kubernetes=false": false,
 		"config.issuers[0].login=true,config.issuers[1].kubernetes=true": true, "mountServiceAccountToken=true": true,
 	} {
-		if got := strings.Contains(k.Helm("template", chart, "--set", values), "automountServiceAccountToken: true"); got != want {
-			t.Errorf("with %s, a pod has a token: %t", values, got)
+		stdout, stderr, code := harness.RunProgram(t, "helm", []string{"KUBECONFIG=" + filepath.Join(t.TempDir(), "none")}, "",
+			"template", chart, "--set", values)
+		if got := strings.Contains(stdout, "automountServiceAccountToken: true"); got != want || code != 0 {
+			t.Errorf("with %s, a pod has a token: %t\n%s", values, got, stderr)
 		}
-	}
-	k.linkDeploy()
-	k.Kubectl("create", "serviceaccount", "default")
-	k.Kubectl("create", "serviceaccount", "shop")
-	must(t, os.WriteFile(filepath.Join(k.dir, "values.yaml"), fmt.Appendf(nil, `
-config:
-  queues: [{name: emails}]
-  issuers:
-    - {name: own, url: %q, audience: fastqueue, kubernetes: true, rules: [{claims: {sub: "*:default:shop"}, can: [send emails]}]}
-`, k.URL), 0o600))
-	k.mustBash("helm install fastqueue deploy/helm/fastqueue --values values.yaml && kubectl create token shop --audience fastqueue >token")
-	k.until("all nodes are ready", func() bool { return len(k.ready()) == 3 })
-	for _, pod := range k.ready() {
-		k.mustBash("fastqueue send emails hello --api-key-file token", "FASTQUEUE_URL=http://"+k.addresses[pod])
 	}
 }

@@ -1,6 +1,10 @@
-// Package kubernetes starts a real Kubernetes control plane on loopback for a test. It has no machines, so no pod runs by itself.
+// Package kubernetes starts a real Kubernetes for a test.
 //
-// The programs must be in the PATH. "CHECK_INSTALL=1 scripts/check.sh kubernetes" installs them.
+// Start gives a control plane on loopback. It has no machines, so no pod runs. StartMachine, in
+// machine.go, adds a kubelet and containerd inside a sandbox, with the images of image.go and the
+// name server of dns.go.
+//
+// The programs must be in the PATH. "CHECK_INSTALL=1 scripts/check.sh kubernetes kubelet" installs them.
 package kubernetes
 
 import (
@@ -12,6 +16,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -24,6 +29,8 @@ import (
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
+const serviceNetwork = "10.96.0.0/24"
+
 // Cluster is an API server with its etcd. It checks rights with RBAC. The end of the test stops it.
 type Cluster struct {
 	URL    string   // of the API server, and the issuer of service account tokens
@@ -32,43 +39,58 @@ type Cluster struct {
 
 	t      *testing.T
 	token  string
+	config string // the admin's kubeconfig
 	client *http.Client
 }
 
 // Start starts the API server and the named controllers, such as "statefulset".
 func Start(t *testing.T, controllers ...string) *Cluster {
 	t.Helper()
-	dir, etcd, peer, api := t.TempDir(), "http://"+freeAddress(t), "http://"+freeAddress(t), freeAddress(t)
 	certificate, withKey := fixture.Certificate(t)
+	c := startAPIServer(t, freeAddress(t), certificate, withKey, "--endpoint-reconciler-type=none",
+		"--disable-admission-plugins=ServiceAccount,StorageObjectInUseProtection") // they wait for controllers that do not run
+	if len(controllers) > 0 {
+		c.startControllers("--controllers", strings.Join(controllers, ","))
+	}
+	return c
+}
+
+// startAPIServer returns when the API server is ready at the address api. withKey has the certificate and its key.
+func startAPIServer(t *testing.T, api, certificate, withKey string, flags ...string) *Cluster {
+	t.Helper()
+	dir, etcd, peer := t.TempDir(), "http://"+freeAddress(t), "http://"+freeAddress(t)
+	host, port, err := net.SplitHostPort(api)
+	must(t, err)
 	c := &Cluster{URL: "https://" + api, CAFile: certificate, t: t, token: rand.Text()}
 	authority, err := os.ReadFile(certificate)
 	must(t, err)
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(authority)
 	c.client = &http.Client{Timeout: nodes.Timeout, Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}}}
-	config, tokens := c.Kubeconfig(c.token), filepath.Join(dir, "tokens")
-	c.Env = []string{"KUBECONFIG=" + config, "KUBECACHEDIR=" + dir, "HELM_CACHE_HOME=" + dir, "HELM_CONFIG_HOME=" + dir, "HELM_DATA_HOME=" + dir,
+	c.config = c.Kubeconfig(c.token)
+	tokens := filepath.Join(dir, "tokens")
+	c.Env = []string{"KUBECONFIG=" + c.config, "KUBECACHEDIR=" + dir, "HELM_CACHE_HOME=" + dir, "HELM_CONFIG_HOME=" + dir, "HELM_DATA_HOME=" + dir,
 		"HELM_KUBEAPISERVER=", "HELM_KUBECONTEXT=", "HELM_KUBETOKEN=", "HELM_NAMESPACE="}
 	must(t, os.WriteFile(tokens, []byte(c.token+",admin,1,system:masters\n"), 0o600))
 
 	c.start("etcd", "--data-dir", dir+"/etcd", "--listen-client-urls", etcd, "--advertise-client-urls", etcd,
 		"--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, "--initial-cluster", "default="+peer)
-	c.start("kube-apiserver", "--etcd-servers", etcd, "--bind-address=127.0.0.1", "--secure-port", strings.TrimPrefix(api, "127.0.0.1:"),
-		"--advertise-address=127.0.0.1", "--endpoint-reconciler-type=none", "--service-cluster-ip-range=10.0.0.0/24",
+	c.start("kube-apiserver", append(flags, "--etcd-servers", etcd, "--bind-address", host, "--secure-port", port,
+		"--advertise-address", host, "--service-cluster-ip-range", serviceNetwork,
 		"--tls-cert-file", withKey, "--tls-private-key-file", withKey, "--token-auth-file", tokens, "--authorization-mode=RBAC",
-		"--service-account-issuer", c.URL, "--service-account-key-file", withKey, "--service-account-signing-key-file", withKey,
-		"--disable-admission-plugins=ServiceAccount,StorageObjectInUseProtection") // they wait for controllers that do not run
+		"--service-account-issuer", c.URL, "--service-account-key-file", withKey, "--service-account-signing-key-file", withKey)...)
 	must(t, nodes.Until(t.Context(), 2*time.Minute, "the API server is ready", func() error {
 		return errors.Join(c.Get("/readyz", nil), c.Get("/api/v1/namespaces/default", nil))
 	}))
-	if len(controllers) > 0 {
-		c.start("kube-controller-manager", "--kubeconfig", config, "--controllers", strings.Join(controllers, ","),
-			"--leader-elect=false", "--secure-port=0")
-	}
 	return c
 }
 
-func (c *Cluster) start(program string, args ...string) {
+func (c *Cluster) startControllers(flags ...string) {
+	c.t.Helper()
+	c.start("kube-controller-manager", append(flags, "--kubeconfig", c.config, "--leader-elect=false", "--secure-port=0")...)
+}
+
+func (c *Cluster) start(program string, args ...string) *nodes.Process {
 	c.t.Helper()
 	p, err := nodes.StartProcess(program, exec.Command(program, args...), filepath.Join(c.t.TempDir(), "log"), nil)
 	if err != nil {
@@ -80,6 +102,7 @@ func (c *Cluster) start(program string, args ...string) {
 		}
 		must(c.t, p.Kill())
 	})
+	return p
 }
 
 // Kubeconfig returns the path of a configuration that uses a token.
