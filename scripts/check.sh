@@ -41,7 +41,8 @@ source scripts/check/run.sh
 static_steps=(gofmt shellcheck imports seeds layout determinism generated licenses vet staticcheck)
 quick_steps=("${static_steps[@]}" test system race java python typescript)
 slow_steps=(alone java_heap race_slow contract compatibility system_slow libraries java_slow deploy
-  kubernetes sdk release spring console site relay django frameworks manual seeded_bugs model)
+  kubelet kubernetes machines arm64 sdk release spring console site relay django frameworks manual
+  seeded_bugs model)
 # These run only at night or by name: airflow installs some 150 packages, fuzzing has no seed,
 # macos compiles everything again, soak takes 45 minutes,
 # and seeded_breaks builds a program for each of its patches.
@@ -53,7 +54,7 @@ nightly_steps=(airflow fuzz macos soak seeded_breaks)
 exclusive_steps=(alone java_heap test soak)
 
 # These come next, in turn, because they leave room only for a waiting step.
-heavy_steps=(race race_slow contract)
+heavy_steps=(race race_slow contract kubelet)
 
 # These steps mostly wait. One of them runs in addition to the others.
 waiting_steps=(java java_slow sdk relay django manual)

@@ -70,9 +70,11 @@ jobs:
       - uses: actions/setup-java@v5
         with: {distribution: temurin, java-version: 25}
       - uses: ./.github/actions/maven
-      - uses: mamba-org/setup-micromamba@v3 # for the S3 server of the tests
-      # Some tests mount file systems and create network namespaces, which needs root.
+      - uses: mamba-org/setup-micromamba@v3 # for the S3 server and Kubernetes
+      # Some tests mount file systems and create network namespaces, which needs root. With cgroup v2, a sandbox
+      # can give limits to its containers only if the test runs in the root cgroup.
       - run: |
+          echo $$ | sudo tee /sys/fs/cgroup/cgroup.procs
           sudo git config --system --add safe.directory "$PWD"
           sudo env "PATH=$PATH" CI=true CHECK_INSTALL=1 CHECK_FULL=1 CHECK_SEED=new \
             FUZZ_TIME=1m MODEL_SEEDS=100 scripts/check.sh ${{ matrix.step }}

@@ -21,7 +21,7 @@ steps_of_path() {
     sdk/java/*) echo java java_heap java_slow spring manual "$(library_steps java)" ;;
     client/*_test.go) echo test race ;;
     client/app/* | client/clienttest/*) echo test race relay libraries:go "$(library_steps go)" ;;
-    client/*) echo test race libraries:go "$(library_steps go)" ;;
+    client/*) echo test race machines libraries:go "$(library_steps go)" ;;
     sdk/go/*) echo test libraries:go compatibility:go ;;
 
     systemtest/bench/testdata/* | systemtest/soak/testdata/*) echo python typescript ;;
@@ -33,7 +33,11 @@ steps_of_path() {
     systemtest/cluster/*) echo test system alone system_slow ;;
     systemtest/compatibility/*) echo system compatibility kubernetes python typescript ;;
     systemtest/contract/* | systemtest/producers/*) echo system contract ;;
-    systemtest/deploy/*) echo deploy kubernetes release spring ;;
+    systemtest/deploy/*) echo deploy kubelet kubernetes release spring ;;
+    systemtest/kubernetes/*) echo kubelet kubernetes ;;
+    systemtest/machines/arm64_test.go) echo arm64 ;;
+    systemtest/machines/*) echo machines arm64 ;;
+    systemtest/traffic/*) echo kubelet machines arm64 ;;
     systemtest/libraries/*) echo documents system libraries python typescript ;;
     docs/examples/*) echo documents libraries python typescript ;;
     systemtest/manual/*) echo documents system manual ;;
@@ -46,15 +50,15 @@ steps_of_path() {
     httpd/sqs/*) echo test race race_slow sdk ;;
     fsm/*_system_test.go) echo system_slow ;;
     fsm/*) echo quick model ;;
-    cluster/*) echo "$node_steps" race_slow seeded_bugs deploy kubernetes ;;
-    httpd/* | auth/*) echo "$node_steps" race_slow console deploy kubernetes sdk ;;
+    cluster/*) echo "$node_steps" race_slow seeded_bugs deploy kubelet kubernetes machines arm64 ;;
+    httpd/* | auth/*) echo "$node_steps" race_slow console deploy kubelet kubernetes sdk ;;
     cmd/fastqueue/relay/*) echo test system relay spring frameworks ;;
     cmd/fastqueue/worker/*) echo test system manual contract:go ;;
     cmd/fastqueue/job/* | cmd/fastqueue/find/* | cmd/fastqueue/task/* | cmd/fastqueue/queue/* | cmd/fastqueue/bench/*) echo test system manual ;;
-    cmd/fastqueue/manifest/*) echo test system manual libraries kubernetes ;;
-    cmd/fastqueue/admin/*) echo test system system_slow manual deploy ;;
-    deploy/helm/* | deploy/kubernetes*) echo test system kubernetes release ;;
-    deploy/*) echo test deploy manual alone compatibility sdk release ;;
+    cmd/fastqueue/manifest/*) echo test system manual libraries kubelet kubernetes ;;
+    cmd/fastqueue/admin/*) echo test system system_slow manual deploy kubelet machines ;;
+    deploy/helm/* | deploy/kubernetes*) echo test system kubelet kubernetes release ;;
+    deploy/*) echo test deploy kubelet manual alone compatibility sdk release ;;
     scripts/seeded_breaks/* | scripts/check_guard.sh) echo seeded_breaks ;;
     scripts/compare/*) echo test python typescript ;;
     scripts/release_server.py) echo python libraries release ;;

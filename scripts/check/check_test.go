@@ -107,6 +107,10 @@ func TestChangedPathsSelectSteps(t *testing.T) {
 		"docs/api.md":               "links test -contract",
 		"cmd/fastqueue/job/a.go":    "vet test system manual -contract -alone",
 		"docs/new.md":               "links -test -manual -relay -vet -site",
+		"cluster/transport/a.go":    "kubelet machines arm64",
+		"deploy/helm/a.yaml":        "kubelet kubernetes -machines -arm64",
+		"systemtest/machines/a.go":  "machines arm64 -kubelet -contract",
+		"systemtest/sandbox/a.go":   "kubelet machines arm64",
 		"scripts/site/tabs.py":      "site -release -contract",
 	} {
 		t.Run(paths, func(t *testing.T) {
@@ -162,6 +166,20 @@ func TestAirflowRunsOnlyAtNight(t *testing.T) {
 	r.replaceSteps(`step_sdk() { system_tests . "$own_step_names"; }`)
 	r.fails("check sdk", "no system test matches")
 	r.ok("[[ $(check --list nightly) == *airflow* && $(check --list all) != *airflow* ]]")
+}
+
+func TestTestsInSandboxesBelongToOneStep(t *testing.T) {
+	r := newRepository(t)
+	for _, name := range []string{"Arm64", "KubeletGuide", "MachinesFail", "SandboxEnds"} {
+		r.write("systemtest/"+name+"_test.go", "//go:build system\nfunc TestSystem"+name+"(t *testing.T) {}\n")
+	}
+	r.replaceSteps(`for name in need need_history need_kubernetes; do eval "$name() { :; }"; done
+		go() { echo "$*"; }
+		step_sdk() { system_tests . "$own_step_names"; }`)
+	r.fails("check sdk", "no system test matches")
+	r.fails("check arm64", "-run ^(TestSystemArm64)$")
+	r.fails("check kubelet", "-run ^(TestSystemKubeletGuide)$")
+	r.fails("check machines", "-run ^(TestSystemMachinesFail|TestSystemSandboxEnds)$")
 }
 
 func TestMovedFileCountsInBothPlaces(t *testing.T) {

@@ -31,7 +31,7 @@ need() {
   "${sudo[@]}" apt-get update
   "${sudo[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recommends "${missing[@]}"
   # These packages start a server, but the tests start their own.
-  for service in haproxy prometheus; do
+  for service in containerd haproxy prometheus; do
     if [[ -d /run/systemd/system && " ${missing[*]} " == *" $service "* ]]; then
       "${sudo[@]}" systemctl disable --now "$service"
     fi
@@ -64,13 +64,16 @@ need_seaweedfs() {
   from_conda 'SeaweedFS (weed)' "$prefix" seaweedfs
 }
 
-# Helm and the control plane of Kubernetes also come from conda-forge.
+# The networks in systemtest/sandbox.
+need_sandbox() { need ip:iproute2 iptables dnsmasq:dnsmasq-base openssl; }
+
+# Helm and Kubernetes also come from conda-forge.
 need_kubernetes() {
   local prefix=${XDG_CACHE_HOME:-$HOME/.cache}/fastqueue/kubernetes
   [[ ! -d $prefix ]] || export PATH=$prefix/bin:$PATH
-  ! hash helm kubectl etcd kube-apiserver kube-controller-manager 2>/dev/null || return 0
+  ! hash helm kubectl etcd kube-apiserver kube-controller-manager kube-scheduler kubelet kube-proxy 2>/dev/null || return 0
   from_conda 'helm, etcd and the programs of Kubernetes' "$prefix" \
-    kubernetes-helm=4 kubernetes-server=1.34 kubernetes-client=1.34 etcd
+    kubernetes-helm=4 kubernetes-server=1.34 kubernetes-node=1.34 kubernetes-client=1.34 etcd
   export PATH=$prefix/bin:$PATH
 }
 

@@ -12,7 +12,7 @@ tests_that_run_alone() {
 }
 
 # Tests with these names or in these folders have a step of their own.
-named_step_tests='^TestSystem(Quick|Airflow|Kubernetes|Relay|Soak|Spring|Release$)'
+named_step_tests='^TestSystem(Quick|Airflow|Arm64|Kubelet|Kubernetes|Machines|Relay|Sandbox|Soak|Spring|Release$)'
 alone_tests="^\$$(tests_that_run_alone || true)"
 own_step_names="$named_step_tests|$alone_tests"
 own_step_folders=(httpd/console systemtest/{compatibility,contract,deploy,libraries,manual,producers,site})
@@ -189,7 +189,7 @@ step_spring() {
   system_tests '^TestSystemSpring' '^$'
 }
 
-# Gives the Helm chart and deploy/kubernetes.yaml to a real API server, and runs their pods as processes.
+# Gives the Helm chart and deploy/kubernetes.yaml to a real API server.
 step_kubernetes() {
   locked need_history
   locked need openssl promtool:prometheus
@@ -197,6 +197,31 @@ step_kubernetes() {
   locked need_traefik
   need_libraries
   system_tests '^TestSystemKubernetes' '^$'
+}
+
+# Follows docs/kubernetes.md under a real kubelet and containerd. This needs root.
+step_kubelet() {
+  locked need_history
+  locked need_sandbox
+  locked need buildah update-ca-certificates:ca-certificates containerd runc conntrack \
+    /usr/lib/cni/bridge:containernetworking-plugins
+  locked need_kubernetes
+  # Each test has a Kubernetes of its own, and some requests must not fail.
+  CHECK_TESTS=2 system_tests '^TestSystemKubelet' '^$'
+}
+
+# Follows docs/production.md on three networks with faults, and tests the sandbox. This needs root.
+step_machines() {
+  locked need_sandbox
+  locked need buildah update-ca-certificates:ca-certificates
+  system_tests '^TestSystem(Machines|Sandbox)' '^$'
+}
+
+# Compiles everything for arm64, and runs one node of a cluster under an emulator. This needs root.
+step_arm64() {
+  locked need_sandbox
+  locked need qemu-aarch64:qemu-user
+  system_tests '^TestSystemArm64' '^$'
 }
 
 # Runs "fastqueue relay" and docs/outbox.md with PostgreSQL, and kills the relay, the leader and the database.
