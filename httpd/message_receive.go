@@ -134,7 +134,7 @@ func (s *Server) undoReceive(ctx context.Context, received *fsmpb.ReceiveResult)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), wire.RequestTime)
 	defer cancel()
 	for _, d := range received.GetDeliveries() {
-		d.Message = nil // frees the memory during the request
+		d.Message, d.Steps = nil, nil // frees the memory during the request
 	}
 	anyone := s.auth.Anonymous() // this works even if the credential has been revoked
 	if _, err := anyone.Propose(ctx, fsm.Undelivered(received)); err != nil {

@@ -107,6 +107,7 @@ func (s *Server) serve(rt *route) gin.HandlerFunc {
 		s.countResponse(r, err, a)
 		s.countOutcome(r, a.status)
 		s.logRequest(r, a.status, err, started)
+		r.body, r.received = nil, nil // the runtime keeps stopped timers for a while, and their contexts point to r
 	}
 }
 

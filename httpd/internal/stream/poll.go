@@ -131,4 +131,5 @@ func (u *subscription) removePoll(p *poll) {
 	u.st.mu.Lock()
 	defer u.st.mu.Unlock()
 	u.polls = slices.DeleteFunc(u.polls, func(other *poll) bool { return other == p })
+	p.received = nil // the runtime keeps stopped timers for a while, and their contexts point to p
 }
