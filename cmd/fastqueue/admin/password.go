@@ -21,7 +21,7 @@ import (
 func newChangePasswordCommand() *cobra.Command {
 	var out cli.Output
 	var fresh cli.NewPasswordFlag
-	c := cli.NewOwnUserCommand(&cobra.Command{
+	c := newOwnUserCommand(&cobra.Command{
 		Use:   "change-password [USER]",
 		Short: "Change the password of a user",
 		Long: `Change the password of a user. This ends the logins of the user. API keys stay valid.
@@ -134,4 +134,25 @@ func readLocalSecret(dataDir string) (string, error) {
 		return "", fmt.Errorf("local secret: %w", err)
 	}
 	return strings.TrimSpace(text), nil
+}
+
+// newOwnUserCommand completes a command that logs in as a user, named by its argument or by
+// --username, with the current password. It changes this user.
+func newOwnUserCommand(c *cobra.Command, out *cli.Output, run func(c *cobra.Command, api *client.Client, username, password string) error) *cobra.Command {
+	var to cli.Connection
+	to.AddFlags(c.Flags())
+	out.AddFlags(c.Flags())
+	c.RunE = func(c *cobra.Command, args []string) error {
+		username, password, err := to.UserAndPassword(c, args)
+		if err != nil {
+			return err
+		}
+		api, err := to.OpenAs(username, password)
+		if err != nil {
+			return err
+		}
+		defer api.Close()
+		return run(c, api, username, password)
+	}
+	return c
 }

@@ -28,27 +28,6 @@ func NewAPICommand(c *cobra.Command, out *Output, run func(c *cobra.Command, api
 	return c
 }
 
-// NewOwnUserCommand completes a command that logs in as a user, named by its argument or by
-// --username, with the current password. It changes this user.
-func NewOwnUserCommand(c *cobra.Command, out *Output, run func(c *cobra.Command, api *client.Client, username, password string) error) *cobra.Command {
-	var to Connection
-	to.AddFlags(c.Flags())
-	out.AddFlags(c.Flags())
-	c.RunE = func(c *cobra.Command, args []string) error {
-		username, password, err := to.UserAndPassword(c, args)
-		if err != nil {
-			return err
-		}
-		api, err := to.OpenAs(username, password)
-		if err != nil {
-			return err
-		}
-		defer api.Close()
-		return run(c, api, username, password)
-	}
-	return c
-}
-
 // Collect returns all items of a list that comes in pages. The result is never nil, so JSON shows
 // an empty list instead of null.
 func Collect[T any](items iter.Seq2[T, error]) ([]T, error) {

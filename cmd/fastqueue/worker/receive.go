@@ -325,7 +325,7 @@ func (o *receiveOptions) show(c *cobra.Command, deliveries []client.Delivery) er
 	}
 	var b strings.Builder
 	for _, d := range deliveries {
-		fmt.Fprintf(&b, "message %s, sent %s, received for the %s\n", d.MessageID, cli.ShownTime(new(d.Sent())), cli.Times(d.ReceiveCount()))
+		fmt.Fprintf(&b, "message %s, sent %s, received for the %s\n", d.MessageID, cli.ShownTime(new(d.Sent())), times(d.ReceiveCount()))
 		if !o.delete {
 			fmt.Fprintf(&b, "handle %s\n", d.ReceiptHandle)
 		}
