@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -80,7 +81,7 @@ func parseNumber(text string) (any, error) {
 // isPath reports whether the value of a flag is a file or a directory.
 func isPath(f *pflag.Flag) bool {
 	switch f.Name {
-	case "backup-to", "cpu-profile", "tls-cert", "tls-key", "tls-client-ca":
+	case "backup-to", "cpu-profile", "tls-cert", "tls-key", "tls-client-ca", "kubernetes-credentials":
 		return true
 	}
 	return f.Value.Type() == "string" && (strings.HasSuffix(f.Name, "-file") || strings.HasSuffix(f.Name, "-dir"))
@@ -95,6 +96,11 @@ func (c *Configuration) completePaths(flags *pflag.FlagSet) (err error) {
 		}
 		written := f.Value.String()
 		meant, homeErr := ExpandHome(strings.TrimRight(written, "\r\n"))
+		if variable := VariableName(f.Name); Origin(f) == variable && !FileExists(written) {
+			if err = checkPathOfVariable(variable, meant); err != nil {
+				return
+			}
+		}
 		switch {
 		case meant == written:
 		case FileExists(written):
@@ -106,6 +112,20 @@ func (c *Configuration) completePaths(flags *pflag.FlagSet) (err error) {
 		}
 	})
 	return err
+}
+
+// strayText matches what a shell would remove from a line such as DIR="/data" # comment. Docker's
+// --env-file keeps all of it, and systemd keeps the comment.
+var strayText = regexp.MustCompile(`^["'#\s]|\s#|\s$`)
+
+// checkPathOfVariable refuses a path with stray text, unless a file has exactly that name. A node
+// would otherwise begin a new, empty cluster beside its data.
+func checkPathOfVariable(variable, path string) error {
+	if !strayText.MatchString(path) || FileExists(path) {
+		return nil
+	}
+	return fmt.Errorf("%s is the path %#q, which does not exist: remove the quotes, the comment or the outer spaces "+
+		"from the variable, or create the path if they belong to its name", variable, path)
 }
 
 // ExpandHome replaces ~ at the start of a path. A shell does not do that in --flag=~/x, between
