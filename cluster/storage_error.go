@@ -84,7 +84,7 @@ func identityAdvice(dataDir string) string {
 // rejoinAdvice says when and how a damaged directory can be replaced. It follows "if".
 func rejoinAdvice(dataDir string) string {
 	return fmt.Sprintf("a majority of the other members is up, no data is lost: move the data directory away (mv %s %[1]s.damaged) and "+
-		"join again with an empty one (fastqueue join). Otherwise keep the directory, and use \"fastqueue restore\" with a backup or with the "+
-		"directory of another node. Do not run \"fastqueue serve\" on an empty directory, because that starts an empty cluster. "+
+		"join again with an empty one (fastqueue join, or fastqueue serve with --peers). Otherwise keep the directory, and use \"fastqueue restore\" with a backup or with the "+
+		"directory of another node. Do not run \"fastqueue serve\" on an empty directory without --peers, because that starts an empty cluster. "+
 		"Nothing was deleted.", filepath.Clean(dataDir))
 }

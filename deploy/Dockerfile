@@ -30,6 +30,8 @@ COPY --from=build --chown=65532:65532 /out/data /data
 # The image has no /etc/passwd, so the user is a number.
 USER 65532:65532
 ENV FASTQUEUE_DATA_DIR=/data
+# Also with a read-only root, "auth login" can write there. Its tokens stay in memory, and end with the container or pod.
+ENV FASTQUEUE_LOGIN_DIR=/dev/shm/fastqueue
 EXPOSE 9080 9081
 ENTRYPOINT ["/fastqueue"]
 # A single node. compose.yaml and kubernetes.yaml replace this command.

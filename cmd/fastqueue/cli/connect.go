@@ -8,7 +8,6 @@ import (
 	"net"
 	"net/url"
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -125,8 +124,8 @@ func (c *Connection) Credentials() (config client.Config, description string, er
 		}
 	}
 	if c.Username == "" || c.Username == AdminName {
-		if config, err = c.LocalAdmin(); err == nil {
-			return config, fmt.Sprintf("user %s with the password of %s", AdminName, filepath.Join(c.DataDir, AdminPasswordFile)), nil
+		if config, source, err = c.localAdmin(); err == nil {
+			return config, fmt.Sprintf("user %s with the password of %s", AdminName, source), nil
 		}
 	}
 	return config, "", nil
@@ -186,7 +185,7 @@ func (c *Connection) noCredential() error {
 		}
 	}
 	address := strings.Join(c.URLs, ", ")
-	_, localErr := c.LocalAdmin()
+	_, _, localErr := c.localAdmin()
 	if ExitCode(localErr) != ExitDenied && len(c.URLs) == 1 && !mayListen(c.URLs[0]) {
 		return WithExitCode(fmt.Errorf("no node is running at %s: start one with `fastqueue serve`, or give the address of a running node with --url", address), ExitUnavailable)
 	}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -53,9 +54,16 @@ type unwrittenError struct{ error }
 
 func (e unwrittenError) Unwrap() error { return e.error }
 
-// OpenLoginStore returns the store for the login at these addresses, in the user's configuration
-// directory.
+// OpenLoginStore returns the store for the login at these addresses, in the directory of
+// LoginDirVariable or in the user's configuration directory.
 func OpenLoginStore(urls []string) (*LoginStore, error) {
+	if dir := strings.TrimRight(os.Getenv(LoginDirVariable), "\r\n"); dir != "" {
+		dir, err := ExpandHome(dir)
+		if err = cmp.Or(err, checkPathOfVariable(LoginDirVariable, dir)); err != nil {
+			return nil, Usage(err)
+		}
+		return newLoginStore(dir, urls), nil
+	}
 	config, err := os.UserConfigDir()
 	if err != nil {
 		return nil, fmt.Errorf("login directory: %w", err)

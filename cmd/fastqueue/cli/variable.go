@@ -10,6 +10,8 @@ import (
 const (
 	VariablePrefix = "FASTQUEUE_"
 	ConfigVariable = VariablePrefix + "CONFIG"
+	// LoginDirVariable names the directory for logins, instead of the user's configuration directory.
+	LoginDirVariable = VariablePrefix + "LOGIN_DIR"
 )
 
 // The variables that hold secrets.
@@ -40,7 +42,7 @@ type SecretVariable struct{ Variable, Meaning string }
 func Secrets() []SecretVariable {
 	return []SecretVariable{
 		{JoinTokenVariable, "serve, join, restore, dev: join token of the cluster; a new cluster creates this token"},
-		{AdminVariable, "serve, dev: first password of the user admin; bench: its password, if there are no other credentials"},
+		{AdminVariable, "serve, dev: first password of the user admin; commands beside that node, and bench: its password, if there are no other credentials"},
 		{PasswordVariable, "password of --username"},
 		{NewPasswordVariable, "password that a command sets"},
 		{APIKeyVariable, "API key, instead of a user and password"},
@@ -61,7 +63,7 @@ func SecretVariables() (names []string) {
 // only the command line sets. They are no errors, because Kubernetes sets variables such as
 // FASTQUEUE_SERVICE_HOST for a service with the name fastqueue.
 func UnknownVariables(environment []string, settings map[string]bool) []string {
-	known := append(SecretVariables(), ConfigVariable)
+	known := append(SecretVariables(), ConfigVariable, LoginDirVariable)
 	known = append(known, VariablePrefix+"RELEASE") // the libraries read it
 	for name := range maps.Keys(settings) {
 		known = append(known, VariableName(name))

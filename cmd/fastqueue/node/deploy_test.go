@@ -81,7 +81,7 @@ func (n deployedNode) options(t *testing.T) Options {
 // checkVariables returns an error for variables that the program does not know.
 func checkVariables(t *testing.T, env map[string]string) {
 	t.Helper()
-	known := append(cli.SecretVariables(), cli.ConfigVariable)
+	known := append(cli.SecretVariables(), cli.ConfigVariable, cli.LoginDirVariable)
 	for name := range cli.SettingNames(nodeCommands()) {
 		known = append(known, cli.VariableName(name))
 	}

@@ -244,9 +244,11 @@ func (o *Options) registrationHere() (registration httpd.Registration, explanati
 
 func LogLevels() []string { return []string{"trace", "debug", "info", "warn", "error"} }
 
+func (o *Options) logsJSON() bool { return o.logFormat == "json" }
+
 func (o *Options) logger() hclog.Logger {
 	return hclog.New(&hclog.LoggerOptions{
-		Name: "fastqueue", Level: hclog.LevelFromString(o.logLevel), JSONFormat: o.logFormat == "json", Output: cli.BufferedStderr(),
+		Name: "fastqueue", Level: hclog.LevelFromString(o.logLevel), JSONFormat: o.logsJSON(), Output: cli.BufferedStderr(),
 	})
 }
 

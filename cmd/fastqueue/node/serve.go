@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/spf13/cobra"
 
 	"github.com/fastqueue/fastqueue/client"
@@ -126,10 +127,13 @@ func (d *Daemon) joinOrFound(ctx context.Context) error {
 	return d.Node.JoinOrBootstrap(ctx, token, func() (cluster.BootstrapOptions, error) { return founding(d.options.dataDir) })
 }
 
-// greet prints how to use the node.
+// greet prints how to use the node, unless a program reads its output.
 func (d *Daemon) greet() {
 	if d.options.standby {
 		d.greetJoined()
+		return
+	}
+	if d.options.logsJSON() {
 		return
 	}
 	password := "chosen earlier; the first node may have it in its data directory"
@@ -160,7 +164,7 @@ func (d *Daemon) firstCommands() string {
 	if url != cli.DefaultURL {
 		flags += " --url " + url
 	}
-	if _, err := (&cli.Connection{URLs: []string{url}, DataDir: d.options.dataDir}).LocalAdmin(); err != nil {
+	if !(&cli.Connection{URLs: []string{url}, DataDir: d.options.dataDir}).HasLocalAdmin() {
 		login = fmt.Sprintf("  %s auth login %s%s\n", Program(), cli.AdminName, flags)
 	} else if d.options.dataDir != cli.DefaultDataDir {
 		flags += " --data-dir " + cli.ShellWord(d.options.dataDir)
@@ -226,11 +230,15 @@ func join(ctx context.Context, o Options, targets []string, token, tokenFile str
 }
 
 func (d *Daemon) greetJoined() {
+	line := fmt.Sprintf("joined: %s is now a voter of the cluster, with the API at %s/v1", d.Node.Name(), d.options.APIURL())
 	if d.options.standby {
-		fmt.Fprintf(cli.BufferedStdout, "joined: %s is now a standby of the cluster and has caught up, with its metrics at %s/metrics\n", d.Node.Name(), d.options.APIURL())
+		line = fmt.Sprintf("joined: %s is now a standby of the cluster and has caught up, with its metrics at %s/metrics", d.Node.Name(), d.options.APIURL())
+	}
+	if d.options.logsJSON() { // the log of a container has both streams
+		hclog.New(&hclog.LoggerOptions{Name: d.log.Name(), JSONFormat: true, Output: cli.BufferedStdout}).Info(line)
 		return
 	}
-	fmt.Fprintf(cli.BufferedStdout, "joined: %s is now a voter of the cluster, with the API at %s/v1\n", d.Node.Name(), d.options.APIURL())
+	fmt.Fprintln(cli.BufferedStdout, line)
 }
 
 // become starts a member again, or joins the cluster of the targets. A member needs no token, but

@@ -118,6 +118,8 @@ spec:
             - name: POD_NAME
               valueFrom:
                 fieldRef: {fieldPath: metadata.name}
+            # Commands in the pod find the node there.
+            - {name: FASTQUEUE_DATA_DIR, value: /data/node}
             - name: FASTQUEUE_JOIN_TOKEN
               valueFrom:
                 secretKeyRef: {name: {{ include "fastqueue.secret" . }}, key: join-token}
