@@ -36,7 +36,9 @@ x-node: &node
   ulimits:
     nofile: 65536
   logging: &logging
-    driver: local
+    # Podman lacks Docker's driver "local".
+    driver: json-file
+    options: {max-size: 20m, max-file: "5"}
 
 x-environment: &environment
   FASTQUEUE_JOIN_TOKEN: ${FASTQUEUE_JOIN_TOKEN:?is not set - create one with "openssl rand -base64 32" and add it to deploy/.env}
