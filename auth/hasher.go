@@ -7,6 +7,8 @@ import (
 	"runtime"
 	"slices"
 	"sync"
+
+	"github.com/fastqueue/fastqueue/fsm/memory"
 )
 
 // MaxHashWaiting limits how many callers wait for a Hasher.
@@ -34,10 +36,18 @@ type hashWaiter struct {
 }
 
 // NewHasher returns a Hasher for this machine's cores.
-func NewHasher() *Hasher {
+func NewHasher() *Hasher { return NewHasherWithin(0) }
+
+// NewHasherWithin returns a Hasher whose concurrent hashes take at most an eighth of a memory limit.
+// A container can have little memory on a machine with many cores.
+func NewHasherWithin(limit memory.Limit) *Hasher {
+	concurrent := runtime.GOMAXPROCS(0) / 2
+	if limit > 0 {
+		concurrent = min(concurrent, int(limit/8/(hashMemoryKiB<<10)))
+	}
 	p := parameters{memoryKiB: hashMemoryKiB, passes: hashPasses, lanes: hashLanes,
 		salt: make([]byte, hashSaltBytes), key: make([]byte, hashKeyBytes)}
-	return &Hasher{free: max(1, runtime.GOMAXPROCS(0)/2), dummy: p.String()}
+	return &Hasher{free: max(1, concurrent), dummy: p.String()}
 }
 
 // enter waits for a turn. Call leave after each enter without an error.

@@ -99,7 +99,7 @@ func TestScheduledBackupWaitsForMissedEntries(t *testing.T) {
 		if err != nil || len(backups) != 1 {
 			t.Fatalf("the backups are %q, %v; want one", backups, err)
 		}
-		found, err := CheckBackup(func(string) (io.ReadCloser, error) { return os.Open(backups[0]) }, hclog.NewNullLogger())
+		found, err := CheckBackup(func(string) (io.ReadCloser, error) { return os.Open(backups[0]) }, 0, hclog.NewNullLogger())
 		if err != nil || found.Ready != missed {
 			t.Errorf("the backup has %d of %d messages, %v", found.Ready, missed, err)
 		}
@@ -115,7 +115,7 @@ func backupsIn(t *testing.T, dir string) map[string][]uint64 {
 	}
 	ready := map[string][]uint64{}
 	for _, path := range paths {
-		found, err := CheckBackup(func(string) (io.ReadCloser, error) { return os.Open(path) }, hclog.NewNullLogger())
+		found, err := CheckBackup(func(string) (io.ReadCloser, error) { return os.Open(path) }, 0, hclog.NewNullLogger())
 		if err != nil {
 			t.Fatal(err)
 		}

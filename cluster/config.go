@@ -9,6 +9,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/cluster/logstore"
 	"github.com/fastqueue/fastqueue/cluster/replica"
+	"github.com/fastqueue/fastqueue/fsm/memory"
 )
 
 // Exit codes that tell supervisors and operators why the process ended.
@@ -39,6 +40,7 @@ type Config struct {
 	DrainTime        time.Duration // how long the node sends its clients away before it is removed
 	Metrics          *Metrics      // of this node only; may be nil
 	Backups          BackupSchedule
+	Memory           memory.Limit // of the process; 0: none
 
 	Exit    func(code int, reason string)                           // ends the process; returns only in tests
 	Restart func(reason string)                                     // restarts the process

@@ -27,7 +27,7 @@ func TestNodeWithACutLogStopsAndCanBeRestored(t *testing.T) {
 				t.Fatal(err)
 			}
 			log := hclog.NewNullLogger()
-			left, err := CheckBackup(func(work string) (io.ReadCloser, error) { return node.Backup(work, "test", log) }, log)
+			left, err := CheckBackup(func(work string) (io.ReadCloser, error) { return node.Backup(work, "test", log) }, 0, log)
 			if err != nil || left.Ready != 200 || !node.ShortEnd.CutOff {
 				t.Errorf("%s: %d messages are left, %+v, %v", logStore, left.Ready, node.ShortEnd, err)
 			}

@@ -132,7 +132,7 @@ func (n *Node) checkState() error {
 	} else if !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("open log: %w", err)
 	}
-	err = fsm.Check(filepath.Join(n.config.DataDir, stateDir), fsm.Options{Logger: n.config.Logger.Named("state"), Fatal: n.exitAfter})
+	err = fsm.Check(filepath.Join(n.config.DataDir, stateDir), fsm.Options{Logger: n.config.Logger.Named("state"), Fatal: n.exitAfter, Memory: n.config.Memory})
 	return withUpgradeSteps(err, oldStateSteps, n.config.DataDir)
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/memory"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
@@ -27,8 +28,8 @@ type Rehearsal struct {
 }
 
 // rehearse works on a copy of the closed state in the data directory dir.
-func rehearse(dir string) (Rehearsal, []fsm.Overdue) {
-	overdue, after, err := rehearseCopy(filepath.Join(dir, stateDir), filepath.Join(dir, restoreDir, "rehearsal"))
+func rehearse(dir string, limit memory.Limit) (Rehearsal, []fsm.Overdue) {
+	overdue, after, err := rehearseCopy(filepath.Join(dir, stateDir), filepath.Join(dir, restoreDir, "rehearsal"), limit)
 	if crash, ok := errors.AsType[*fsm.EntryError](err); ok {
 		return Rehearsal{Crash: crash, After: after}, overdue
 	}
@@ -38,13 +39,13 @@ func rehearse(dir string) (Rehearsal, []fsm.Overdue) {
 	return Rehearsal{Unfinished: err}, overdue
 }
 
-func rehearseCopy(state, work string) (overdue []fsm.Overdue, after time.Duration, err error) {
+func rehearseCopy(state, work string, limit memory.Limit) (overdue []fsm.Overdue, after time.Duration, err error) {
 	if err := store.Borrow(state, work); err != nil {
 		return nil, 0, fmt.Errorf("copy the state: %w", err)
 	}
 	var broken failure
 	defer broken.recover(&err)
-	f, err := fsm.Open(work, fsm.Options{Fatal: broken.fatal})
+	f, err := fsm.Open(work, fsm.Options{Fatal: broken.fatal, Memory: limit})
 	if err != nil {
 		return nil, 0, err
 	}

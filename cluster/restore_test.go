@@ -75,7 +75,7 @@ func TestBackupsIncludeConfirmedWrites(t *testing.T) {
 	c.createQueue(0, "q")
 	for round := range 20 {
 		c.send(round%3, "q", "job")
-		found, err := CheckBackup(openBytes(c.backup((round+1)%3)), hclog.NewNullLogger())
+		found, err := CheckBackup(openBytes(c.backup((round+1)%3)), 0, hclog.NewNullLogger())
 		if err != nil || found.Ready != uint64(round+1) {
 			t.Fatalf("after %d messages, the backup has %+v, %v", round+1, found.Contents, err)
 		}

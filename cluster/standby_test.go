@@ -59,7 +59,7 @@ func (c *testCluster) checkStopped(i int) (*StoppedNode, Restored, error) {
 		c.t.Fatal(err)
 	}
 	log := hclog.NewNullLogger()
-	found, err := CheckBackup(func(work string) (io.ReadCloser, error) { return s.Backup(work, "test", log) }, log)
+	found, err := CheckBackup(func(work string) (io.ReadCloser, error) { return s.Backup(work, "test", log) }, 0, log)
 	return s, found, err
 }
 

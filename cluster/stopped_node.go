@@ -12,6 +12,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/cluster/replica"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/memory"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
@@ -22,7 +23,8 @@ type StoppedNode struct {
 	Name     string
 	LogStore string
 	Standby  bool
-	Before   uint64 // Backup drops this entry of the log and all later ones; 0: none
+	Before   uint64       // Backup drops this entry of the log and all later ones; 0: none
+	Memory   memory.Limit // of this process
 
 	replica.Replayed      // after Backup
 	NeverCaughtUp    bool // after Backup: this standby has only entries from before it joined
@@ -73,7 +75,7 @@ func sameFile(a, b string) bool {
 func (s *StoppedNode) Backup(work, version string, log hclog.Logger) (backup io.ReadCloser, err error) {
 	var broken failure
 	defer broken.recover(&err)
-	r, err := replica.OpenReplay(filepath.Join(s.Dir, logDir), filepath.Join(s.Dir, stateDir), s.LogStore, work, s.Before, log, broken.fatal)
+	r, err := replica.OpenReplay(filepath.Join(s.Dir, logDir), filepath.Join(s.Dir, stateDir), s.LogStore, work, s.Before, s.Memory, log, broken.fatal)
 	if err != nil {
 		return nil, withUpgradeSteps(fmt.Errorf("read the stopped node in %s: %w", s.Dir, err), oldEntriesSteps, s.Dir)
 	}

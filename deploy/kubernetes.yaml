@@ -151,6 +151,8 @@ spec:
             - name: POD_NAME
               valueFrom:
                 fieldRef: {fieldPath: metadata.name}
+            # Commands in the pod find the node there.
+            - {name: FASTQUEUE_DATA_DIR, value: /data/node}
             - name: FASTQUEUE_JOIN_TOKEN
               valueFrom:
                 secretKeyRef: {name: "fastqueue", key: join-token}
@@ -184,7 +186,6 @@ spec:
               memory: 2Gi
             requests:
               cpu: 500m
-              memory: 512Mi
           volumeMounts:
             - {name: data, mountPath: /data}
             - {name: tls, mountPath: /tls, readOnly: true}

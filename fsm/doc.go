@@ -124,7 +124,7 @@
 //     needs a check there.
 //
 // Package fsmpb has the protobuf messages of commands and records, history keeps samples on which
-// no result depends, and watchdog notices calls that hang.
+// no result depends, memory divides the memory limit, and watchdog notices calls that hang.
 //
 // # Ownership
 //

@@ -3,6 +3,8 @@ package httpd
 import (
 	"cmp"
 	"time"
+
+	"github.com/fastqueue/fastqueue/fsm/memory"
 )
 
 // Limits are those of connections and requests. docs/limits.md describes them.
@@ -20,6 +22,7 @@ type Limits struct {
 	Download      time.Duration // for each 16 MiB of a backup
 	BodyBytes     int64         // for all request bodies over wire.FreeBodyBytes together
 	ResponseBytes int64         // for all responses together that are being written
+	Memory        memory.Limit  // of the process, which lowers Connections, BodyBytes and ResponseBytes; 0: no limit
 }
 
 // ownFiles is how many open files the state, the log and the connections between nodes need.
@@ -39,7 +42,11 @@ func (l Limits) orDefaults() Limits {
 		Download:      cmp.Or(l.Download, 16*time.Second),
 		BodyBytes:     cmp.Or(l.BodyBytes, 256<<20),
 		ResponseBytes: cmp.Or(l.ResponseBytes, 256<<20),
+		Memory:        l.Memory,
 	}
+	all.Connections = l.Memory.Share(all.Connections)
+	all.BodyBytes = int64(l.Memory.Share(int(all.BodyBytes)))
+	all.ResponseBytes = int64(l.Memory.Share(int(all.ResponseBytes)))
 	if l.OpenFiles > 0 {
 		all.Connections = min(all.Connections, max(l.OpenFiles-ownFiles, l.OpenFiles/4))
 	}

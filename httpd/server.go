@@ -155,6 +155,7 @@ func newServer(cfg Config, node Node, table []route) *Server {
 		Idle:        s.limits.Idle,
 		HeaderBytes: s.limits.HeaderBytes,
 		Connections: s.limits.Connections,
+		Memory:      s.limits.Memory,
 		Opened:      func(by int) { s.metrics.Connections.Add(float64(by)) },
 	}
 	if s.certificate != nil {

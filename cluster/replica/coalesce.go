@@ -10,6 +10,7 @@ import (
 	"github.com/fastqueue/fastqueue/cluster/internal/turns"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/memory"
 )
 
 const (
@@ -55,6 +56,7 @@ type coalescer struct {
 	follow func(batch []proposal) []proposal
 	// isDistant is optional, too. See mayOverlap.
 	isDistant func() bool
+	memory    memory.Limit // lowers maxQueuedBytes. Set it before the first command
 
 	mu           sync.Mutex
 	queue        []proposal
@@ -114,7 +116,8 @@ func (c *coalescer) enqueue(p proposal) (rejected []proposal, err *fsm.Error) {
 			c.overdue.Reset(patience)
 		}
 	}
-	c.queue, rejected = turns.Shed(&c.order, c.queue, p.Kind, maxQueuedBytes)
+	room := max(c.memory.Share(maxQueuedBytes), len(p.data)+commandOverhead)
+	c.queue, rejected = turns.Shed(&c.order, c.queue, p.Kind, room)
 	for _, r := range rejected {
 		c.bytes -= len(r.data) + commandOverhead
 		c.pending--

@@ -18,6 +18,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/memory"
 )
 
 // fakeLog replaces Raft. Entries wait until the test commits them or lets them fail.
@@ -315,6 +316,23 @@ func TestWaitingCommandsAreBoundedByBytes(t *testing.T) {
 		}
 		c.close()
 	})
+}
+
+func TestWaitingCommandsFollowTheMemoryLimit(t *testing.T) {
+	for _, tc := range []struct{ commandMiB, fit int }{{1, 6}, {7, 1}} { // one command always fits
+		synctest.Test(t, func(t *testing.T) {
+			c, _ := newTestCoalescer(&fakeLog{})
+			defer c.close()
+			c.memory = memory.Least
+			c.hold()
+			for range 10 {
+				c.submit(proposal{data: make([]byte, tc.commandMiB<<20), done: func(*fsmpb.Result, *fsm.Error) {}})
+			}
+			if got := c.pendingCommands(); got != tc.fit {
+				t.Errorf("%d commands of %d MiB wait within 6.7 MiB, want %d", got, tc.commandMiB, tc.fit)
+			}
+		})
+	}
 }
 
 func TestPauseWaitsForEntriesInFlightAndRejectsOthers(t *testing.T) {

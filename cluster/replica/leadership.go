@@ -85,7 +85,7 @@ func (r *Replica) lead(ctx context.Context) (*Leadership, error) {
 	}
 	l.writes = newCoalescer(apply, l.clock.stamp, l.applied, commitTimeout, r.config.Metrics)
 	l.polls = newLongPolls(l.readyMessages, l.proposeReceive)
-	l.writes.follow, l.writes.isDistant = l.addReceives, r.IsDistant
+	l.writes.follow, l.writes.isDistant, l.writes.memory = l.addReceives, r.IsDistant, r.config.Memory
 
 	go l.tickWhenDue()
 	go l.fireSchedules()

@@ -12,6 +12,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/cluster/logstore"
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/memory"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
@@ -21,7 +22,8 @@ type Replay struct {
 	FSM *fsm.FSM
 	Replayed
 
-	before uint64    // the first entry to drop; 0: none
+	before uint64 // the first entry to drop; 0: none
+	memory memory.Limit
 	lock   io.Closer // keeps the node from starting; nil for a copy without the lock file
 }
 
@@ -52,12 +54,12 @@ func (e *CutError) Error() string {
 
 // OpenReplay applies the log of a stopped node to a copy of its state in work. It changes nothing in
 // logDir and stateDir. Unless before is 0, it drops that entry and all later ones.
-func OpenReplay(logDir, stateDir, logStore, work string, before uint64, log hclog.Logger, fatal func(error)) (*Replay, error) {
+func OpenReplay(logDir, stateDir, logStore, work string, before uint64, limit memory.Limit, log hclog.Logger, fatal func(error)) (*Replay, error) {
 	lock, err := logstore.LockForReading(logDir)
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return nil, err
 	}
-	r := &Replay{before: before, lock: lock}
+	r := &Replay{before: before, lock: lock, memory: limit}
 	if err := r.open(logDir, stateDir, logStore, work, log, fatal); err != nil {
 		return nil, errors.Join(err, r.Close())
 	}
@@ -81,7 +83,7 @@ func (r *Replay) open(logDir, stateDir, logStore, work string, log hclog.Logger,
 		return err
 	}
 	defer logs.Close()
-	if r.FSM, err = fsm.Open(stateCopy, fsm.Options{Logger: log, Fatal: fatal}); err != nil {
+	if r.FSM, err = fsm.Open(stateCopy, fsm.Options{Logger: log, Fatal: fatal, Memory: r.memory}); err != nil {
 		return err
 	}
 	if err := logstore.Reconcile(logs, applied(r.FSM.Position(), r.FSM.Store().Installed())); err != nil {

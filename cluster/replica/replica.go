@@ -18,6 +18,7 @@ import (
 	"github.com/fastqueue/fastqueue/cluster/transport"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/history"
+	"github.com/fastqueue/fastqueue/fsm/memory"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
@@ -41,6 +42,7 @@ type Config struct {
 	Members  func()              // called after a change of the members, on Raft's FSM goroutine. It must not block
 	Wall     func() time.Time    // returns the time of this machine's clock
 	History  *history.History    // see fsm.Options
+	Memory   memory.Limit        // of the process; 0: none
 
 	// HasWorkers asks all members whether a worker subscribes to a queue, and reports whether all have responded. It can be nil.
 	HasWorkers func(ctx context.Context, queue string) (found, complete bool)
@@ -141,6 +143,7 @@ func Open(c Config, bootstrap bool) (*Replica, error) {
 	r.fsm, err = fsm.Open(c.StateDir, fsm.Options{
 		Logger: c.Logger.Named("state"), Fatal: c.Fatal, Restart: c.Restart, Log: r.logs, OnCommit: r.wakePolls, OnChange: r.wakeWaits,
 		Clock: time.Now, OnFlush: c.Metrics.flushed, FS: timedFS{vfs.Default, &r.readWaits}, History: c.History,
+		Memory: c.Memory,
 	})
 	if err != nil {
 		return nil, closeAfter(err, r.logs)
@@ -186,7 +189,13 @@ func (r *Replica) start(bootstrap bool) error {
 		}
 	}
 	machine := writtenFSM{r.fsm, r.logs, r.config.Metrics.applySeconds, r.config.Members, &r.replayCost, &r.readWaits}
-	started, err := raft.NewRaft(config, machine, r.logs, r.logs, r.fsm.Snapshots(), r.transport)
+	backlog := newApplyBacklog(r.config.Memory.Share(maxBacklogBytes), func() (passed, committed uint64) {
+		if started := r.transport.raft.Load(); started != nil {
+			return started.AppliedIndex(), started.CommitIndex()
+		}
+		return 0, 0
+	})
+	started, err := raft.NewRaft(config, backlogFSM{machine, backlog}, backlogLog{r.logs, backlog}, r.logs, r.fsm.Snapshots(), r.transport)
 	if err != nil {
 		return fmt.Errorf("start raft: %w", err)
 	}
@@ -210,7 +219,7 @@ func (r *Replica) raftConfig() *raft.Config {
 	c.HeartbeatTimeout, c.ElectionTimeout = r.config.Heartbeat, r.config.Heartbeat
 	c.LeaderLeaseTimeout = r.config.LeaderLease
 	c.CommitTimeout = r.config.Commit
-	c.MaxAppendEntries = 64
+	c.MaxAppendEntries = r.config.Memory.Share(64) // Raft reads this many at once, and each can have a megabyte
 	c.BatchApplyCh = !r.config.Unbuffered
 	c.ShutdownOnRemove = false
 	c.TrailingLogs = r.config.TrailingLogs

@@ -11,6 +11,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/cluster/clusterpb"
 	"github.com/fastqueue/fastqueue/cluster/internal/turns"
+	"github.com/fastqueue/fastqueue/fsm/memory"
 )
 
 const (
@@ -27,6 +28,8 @@ type link struct {
 	end    context.CancelFunc
 	lastID atomic.Uint64
 
+	memory memory.Limit
+
 	mu      sync.Mutex
 	out     outbox
 	pending map[uint64]*call
@@ -38,7 +41,7 @@ type link struct {
 }
 
 func newLink(p *Port, target string) *link {
-	l := &link{port: p, target: target, out: newOutbox(), pending: make(map[uint64]*call)}
+	l := &link{port: p, target: target, memory: p.opts.Memory, out: newOutbox(), pending: make(map[uint64]*call)}
 	l.ctx, l.end = context.WithCancel(p.ctx)
 	return l
 }
@@ -70,7 +73,7 @@ func (l *link) push(it item) {
 // shed fails the requests that no longer fit after one was added. It returns the error of that one.
 func (l *link) shed(added item) (err error) {
 	var rejected []item
-	l.out.items, rejected = turns.Shed(&l.out.order, l.out.items, added.Kind, maxQueued)
+	l.out.items, rejected = turns.Shed(&l.out.order, l.out.items, added.Kind, max(l.memory.Share(maxQueued), len(added.bytes)))
 	for _, it := range rejected {
 		l.out.bytes -= len(it.bytes)
 		c := l.pending[it.id]

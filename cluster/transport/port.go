@@ -16,6 +16,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/cluster/clusterpb"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/memory"
 )
 
 const (
@@ -37,6 +38,7 @@ type Options struct {
 	ID     string             // of this node, see NodeID
 	Key    ed25519.PrivateKey // of this node
 	Logger hclog.Logger
+	Memory memory.Limit // lowers maxQueued
 	// Authorize returns nil for a member. Otherwise the error is sent to the node. ErrRemoved tells it that the cluster has removed it.
 	Authorize func(id string) error
 	// Addresses returns the address (host:port) of a member. It is called for each connection.

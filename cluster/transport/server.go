@@ -7,6 +7,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/cluster/clusterpb"
 	"github.com/fastqueue/fastqueue/cluster/internal/turns"
+	"github.com/fastqueue/fastqueue/fsm/memory"
 )
 
 // These limit the requests of one member without a response, in bytes. The leader's queue is smaller
@@ -33,7 +34,7 @@ type Handler interface {
 // serveFrames serves the rpc service for one member.
 func (p *Port) serveFrames(c *memberConn) {
 	stream := NewFrameConn(c, maxMessage)
-	e := &exchange{handler: p.opts.Handler, complete: p.opts.Complete, sender: c.peer, out: newOutbox(), shrunk: make(chan struct{}, 1)}
+	e := &exchange{handler: p.opts.Handler, complete: p.opts.Complete, sender: c.peer, memory: p.opts.Memory, out: newOutbox(), shrunk: make(chan struct{}, 1)}
 	e.byClass = map[turns.Class]int{}
 	e.mayComplete.L = &e.mu
 	ctx, cancel := context.WithCancel(p.ctx)
@@ -58,6 +59,7 @@ type exchange struct {
 	handler  Handler
 	complete func(*clusterpb.Response)
 	sender   string
+	memory   memory.Limit
 	shrunk   chan struct{} // holds a token when the outbox has shrunk
 
 	mu      sync.Mutex
@@ -172,7 +174,7 @@ func failure(code, cause string, unknown bool) *clusterpb.Response {
 
 // waitForOutbox stops reading while the member does not read its responses.
 func (e *exchange) waitForOutbox(ctx context.Context) error {
-	for e.queued() > maxQueued {
+	for e.queued() > e.memory.Share(maxQueued) {
 		select {
 		case <-e.shrunk:
 		case <-ctx.Done():

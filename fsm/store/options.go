@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/fastqueue/fastqueue/fsm/memory"
 	"github.com/fastqueue/fastqueue/fsm/watchdog"
 )
 
@@ -37,6 +38,8 @@ type Options struct {
 	// CacheBytes is the size of the block cache, including the memtables. All generations share it.
 	// The default is 192 MiB.
 	CacheBytes int64
+	// Memory lowers the defaults of the cache, the memtables and the buffers.
+	Memory memory.Limit
 	// Schema is the version of the keys and records. The store rejects directories and snapshots
 	// with another one.
 	Schema uint32
@@ -87,16 +90,16 @@ type Sizes struct {
 	ReadsBeforeScan int // see readsBeforeScan
 }
 
-func (s Sizes) withDefaults() Sizes {
+func (s Sizes) withDefaults(limit memory.Limit) Sizes {
 	return Sizes{
 		MinPacked:     cmp.Or(s.MinPacked, minPacked),
 		PackedBytes:   cmp.Or(s.PackedBytes, maxPackedBytes),
 		InlineBytes:   cmp.Or(s.InlineBytes, maxInlineBytes),
-		BufferBytes:   cmp.Or(s.BufferBytes, maxBufferBytes),
+		BufferBytes:   cmp.Or(s.BufferBytes, limit.Share(maxBufferBytes)),
 		OverlayPages:  cmp.Or(s.OverlayPages, maxOverlayPages),
-		BatchBytes:    cmp.Or(s.BatchBytes, batchBytes),
+		BatchBytes:    cmp.Or(s.BatchBytes, limit.Share(batchBytes)),
 		FilterWords:   cmp.Or(s.FilterWords, filterWords),
-		MemTableBytes: cmp.Or(s.MemTableBytes, memTableBytes),
+		MemTableBytes: cmp.Or(s.MemTableBytes, limit.Share(memTableBytes)),
 
 		ReadsBeforeScan: cmp.Or(s.ReadsBeforeScan, readsBeforeScan),
 	}
@@ -117,8 +120,8 @@ func (o Options) withDefaults() (Options, error) {
 	if o.Logger == nil {
 		o.Logger = hclog.NewNullLogger()
 	}
-	o.CacheBytes = cmp.Or(o.CacheBytes, defaultCacheBytes)
-	o.Sizes = o.Sizes.withDefaults()
+	o.CacheBytes = cmp.Or(o.CacheBytes, int64(o.Memory.Share(defaultCacheBytes)))
+	o.Sizes = o.Sizes.withDefaults(o.Memory)
 	o.FlushLimit = cmp.Or(o.FlushLimit, defaultFlushLimit)
 	if o.Now == nil {
 		o.Now = func() time.Time { return time.Time{} }

@@ -13,28 +13,28 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/store/storepb"
 )
 
-// memory is a target that keeps the files in memory.
-type memory struct {
+// memoryTarget is a target that keeps the files in memory.
+type memoryTarget struct {
 	names  []string
 	files  [][]byte
 	ended  int
 	refuse error
 }
 
-func (m *memory) accept(*storepb.Manifest) error { return m.refuse }
+func (m *memoryTarget) accept(*storepb.Manifest) error { return m.refuse }
 
-func (m *memory) create(name string) error {
+func (m *memoryTarget) create(name string) error {
 	m.names, m.files = append(m.names, name), append(m.files, nil)
 	return nil
 }
 
-func (m *memory) write(p []byte) error {
+func (m *memoryTarget) write(p []byte) error {
 	last := len(m.files) - 1
 	m.files[last] = append(m.files[last], p...)
 	return nil
 }
 
-func (m *memory) finish() error { m.ended++; return nil }
+func (m *memoryTarget) finish() error { m.ended++; return nil }
 
 // encodeStream creates a stream of files. Its manifest may describe them incorrectly.
 func encodeStream(t testing.TB, m *storepb.Manifest, bodies ...string) []byte {
@@ -57,7 +57,7 @@ func twoFiles() *storepb.Manifest {
 }
 
 // decode passes b to the decoder in chunks of n bytes.
-func decode(t *memory, b []byte, n int) error {
+func decode(t *memoryTarget, b []byte, n int) error {
 	d := newDecoder(t)
 	for len(b) > 0 {
 		n = min(n, len(b))
@@ -73,7 +73,7 @@ func decode(t *memory, b []byte, n int) error {
 func TestDecoderAcceptsChunksOfAnySize(t *testing.T) {
 	stream := encodeStream(t, twoFiles(), "hello", "", "abc")
 	for n := 1; n <= len(stream); n++ {
-		var m memory
+		var m memoryTarget
 		if err := decode(&m, stream, n); err != nil {
 			t.Fatalf("in pieces of %d: %v", n, err)
 		}
@@ -86,18 +86,18 @@ func TestDecoderAcceptsChunksOfAnySize(t *testing.T) {
 func TestDecoderRejectsDamage(t *testing.T) {
 	stream := encodeStream(t, twoFiles(), "hello", "", "abc")
 	for i := range stream {
-		if err := decode(&memory{}, stream[:i], 4); !errors.Is(err, ErrStream) {
+		if err := decode(&memoryTarget{}, stream[:i], 4); !errors.Is(err, ErrStream) {
 			t.Errorf("cut at %d of %d: %v", i, len(stream), err)
 		}
 		for _, flip := range []byte{1, 0x80} {
 			b := bytes.Clone(stream)
 			b[i] ^= flip
-			if err := decode(&memory{}, b, 4); !errors.Is(err, ErrStream) {
+			if err := decode(&memoryTarget{}, b, 4); !errors.Is(err, ErrStream) {
 				t.Errorf("byte %d damaged: %v", i, err)
 			}
 		}
 	}
-	if err := decode(&memory{}, append(bytes.Clone(stream), 0), 4); !errors.Is(err, errSurplus) {
+	if err := decode(&memoryTarget{}, append(bytes.Clone(stream), 0), 4); !errors.Is(err, errSurplus) {
 		t.Errorf("one byte too many: %v", err)
 	}
 }
@@ -119,7 +119,7 @@ func TestDecoderRejectsInvalidManifests(t *testing.T) {
 		"overflow":  {{Name: "a", Size: 1<<63 - 1}, {Name: "b", Size: 1}},
 	}
 	for name, files := range tests {
-		m := &memory{}
+		m := &memoryTarget{}
 		if err := decode(m, encodeStream(t, &storepb.Manifest{Files: files}), 64); !errors.Is(err, ErrStream) || len(m.names) != 0 {
 			t.Errorf("%s: %v after files %q", name, err, m.names)
 		}
@@ -129,14 +129,14 @@ func TestDecoderRejectsInvalidManifests(t *testing.T) {
 // The decoder must not allocate memory for a length before the bytes arrive.
 func TestDecoderAllocatesOnlyReceivedBytes(t *testing.T) {
 	head := binary.BigEndian.AppendUint32(append([]byte(streamMagic), 0, 0, 0, streamVersion), maxManifest)
-	d := newDecoder(&memory{})
+	d := newDecoder(&memoryTarget{})
 	if _, err := d.Write(append(head, 1, 2, 3)); err != nil {
 		t.Fatal(err)
 	}
 	if cap(d.buf) > 1<<10 {
 		t.Errorf("%d bytes set aside for %d received", cap(d.buf), len(d.buf))
 	}
-	d = newDecoder(&memory{})
+	d = newDecoder(&memoryTarget{})
 	if _, err := d.Write(binary.BigEndian.AppendUint32(head[:streamHead-4], maxManifest+1)); !errors.Is(err, ErrStream) {
 		t.Errorf("a manifest that is too long: %v", err)
 	}
@@ -148,14 +148,14 @@ func FuzzDecoder(f *testing.F) {
 	f.Add(stream[:20], 1)
 	f.Add([]byte(streamMagic), 8)
 	f.Fuzz(func(t *testing.T, b []byte, n int) {
-		m := &memory{}
+		m := &memoryTarget{}
 		if err := decode(m, b, max(1, n)); err != nil {
 			if !errors.Is(err, ErrStream) {
 				t.Errorf("an error of another kind: %v", err)
 			}
 			return
 		}
-		again := &memory{}
+		again := &memoryTarget{}
 		if err := decode(again, b, len(b)); err != nil || m.ended != again.ended || len(m.names) != m.ended {
 			t.Errorf("in one piece: %v, %d files, %d before", err, again.ended, m.ended)
 		}

@@ -93,7 +93,7 @@ func (c *conn) growHeader(n int) int {
 	}
 	if !h.large && h.bytes > smallHeader {
 		h.large = true
-		if c.server.largeHeaders.Add(1) > maxLargeHeaders {
+		if int(c.server.largeHeaders.Add(1)) > c.server.Memory.Share(maxLargeHeaders) {
 			return http.StatusServiceUnavailable
 		}
 	}

@@ -10,9 +10,11 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+
+	"github.com/fastqueue/fastqueue/fsm/memory"
 )
 
-// Config is the configuration of a Server. All fields except TLS are required.
+// Config is the configuration of a Server. All fields except TLS and Memory are required.
 type Config struct {
 	Handler     http.Handler
 	WhenFull    http.Handler       // for connections above the limit, which end after one response
@@ -25,6 +27,7 @@ type Config struct {
 	HeaderBytes int           // including the request line
 	Connections int           // if all are in use, a new one closes the one that has waited longest for its client
 	Opened      func(by int)  // called with 1 for each new connection and with -1 at its end
+	Memory      memory.Limit  // lowers maxLargeHeaders
 }
 
 // Server serves HTTP/1.1 on one listener.

@@ -54,6 +54,6 @@ func NewRegistry() *prometheus.Registry {
 		ConstLabels: prometheus.Labels{"version": number, "commit": commit, "go": runtime.Version()},
 	})
 	build.Set(1)
-	registry.MustRegister(droppedLines(), build, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	registry.MustRegister(droppedLines(), memoryLimitGauge(), build, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return registry
 }

@@ -103,14 +103,18 @@ func (r *restore) run(c *cobra.Command, source string, out *cli.Output) error {
 	}
 	log := hclog.New(&hclog.LoggerOptions{Name: "fastqueue", Level: hclog.Error, Output: os.Stderr})
 	open := func(work string) (io.ReadCloser, error) { return r.open(c, source, work, log) }
+	limit := limitMemory().Limit
+	if r.stopped != nil {
+		r.stopped.Memory = limit
+	}
 	var found cluster.Restored
 	var err error
 	if r.check {
-		found, err = cluster.CheckBackup(open, log)
+		found, err = cluster.CheckBackup(open, limit, log)
 	} else {
 		found, err = cluster.Restore(open, cluster.RestoreOptions{
 			DataDir: r.dataDir, NodeName: r.nodeName, LogStore: r.logStore, Version: cli.Version(), Logger: log, JoinToken: r.secrets, ResetTime: r.resetTime,
-			Paused: r.paused, Wall: wallClock(),
+			Paused: r.paused, Wall: wallClock(), Memory: limit,
 		})
 	}
 	if err != nil {

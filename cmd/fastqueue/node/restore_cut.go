@@ -49,5 +49,5 @@ func (r *restore) checkCut(stderr io.Writer) error {
 func (r *restore) tryBefore(entry uint64) (cluster.Restored, error) {
 	node, log := *r.stopped, hclog.NewNullLogger()
 	node.Before = entry
-	return cluster.CheckBackup(func(work string) (io.ReadCloser, error) { return node.Backup(work, cli.Version(), log) }, log)
+	return cluster.CheckBackup(func(work string) (io.ReadCloser, error) { return node.Backup(work, cli.Version(), log) }, node.Memory, log)
 }

@@ -30,8 +30,10 @@ storage:
   # Default: the default StorageClass. Do not use a network file system.
   className: ""
 
+# A node fits its buffers to the memory limit, which must be at least 256Mi. Kubernetes then requests the same amount.
+# Do not request less: under load, a node uses what its limit allows, and a full machine evicts pods that exceed their request.
 resources:
-  requests: {cpu: 500m, memory: 512Mi}
+  requests: {cpu: 500m}
   limits: {memory: 2Gi}
 
 # For the nodes and the relays, "required" or "preferred". Required zones need three zones. For a trial on one machine, set machines to "preferred".
