@@ -34,13 +34,14 @@ source scripts/check/static.sh
 source scripts/check/go.sh
 source scripts/check/libraries.sh
 source scripts/check/system.sh
+source scripts/check/containers.sh
 source scripts/check/changed.sh
 source scripts/check/run.sh
 
 # Steps start in this order. Long ones come first, so that none is left to run alone at the end.
 static_steps=(gofmt shellcheck imports seeds layout determinism generated licenses vet staticcheck)
 quick_steps=("${static_steps[@]}" test system race java python typescript)
-slow_steps=(alone java_heap race_slow contract compatibility system_slow libraries java_slow deploy
+slow_steps=(alone containers java_heap race_slow contract compatibility system_slow libraries java_slow deploy
   kubelet kubernetes machines arm64 sdk release spring console site relay django frameworks manual
   seeded_bugs model)
 # These run only at night or by name: airflow installs some 150 packages, fuzzing has no seed,
@@ -51,7 +52,7 @@ nightly_steps=(airflow fuzz macos soak seeded_breaks)
 # These steps keep all CPUs busy, and their nodes have real timeouts. So they run first and in turn,
 # and only the static steps run at the same time, with a low priority. soak is here because it
 # compares latencies.
-exclusive_steps=(alone java_heap test soak)
+exclusive_steps=(alone containers java_heap test soak)
 
 # These come next, in turn, because they leave room only for a waiting step.
 heavy_steps=(race race_slow contract kubelet)

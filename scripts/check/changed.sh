@@ -32,6 +32,7 @@ steps_of_path() {
     systemtest/cli/* | systemtest/migration/*) echo test system system_slow ;;
     systemtest/cluster/*) echo test system alone system_slow ;;
     systemtest/compatibility/*) echo system compatibility kubernetes python typescript ;;
+    systemtest/containers/*) echo containers ;;
     systemtest/contract/* | systemtest/producers/*) echo system contract ;;
     systemtest/deploy/*) echo deploy kubelet kubernetes release spring ;;
     systemtest/kubernetes/*) echo kubelet kubernetes ;;
@@ -49,16 +50,17 @@ steps_of_path() {
     httpd/console/*) echo test race console ;;
     httpd/sqs/*) echo test race race_slow sdk ;;
     fsm/*_system_test.go) echo system_slow ;;
+    fsm/memory/* | fsm/store/*) echo quick model containers ;;
     fsm/*) echo quick model ;;
-    cluster/*) echo "$node_steps" race_slow seeded_bugs deploy kubelet kubernetes machines arm64 ;;
-    httpd/* | auth/*) echo "$node_steps" race_slow console deploy kubelet kubernetes sdk ;;
+    cluster/*) echo "$node_steps" race_slow seeded_bugs deploy kubelet kubernetes machines arm64 containers ;;
+    httpd/* | auth/*) echo "$node_steps" race_slow console deploy kubelet kubernetes sdk containers ;;
     cmd/fastqueue/relay/*) echo test system relay spring frameworks ;;
     cmd/fastqueue/worker/*) echo test system manual contract:go ;;
     cmd/fastqueue/job/* | cmd/fastqueue/find/* | cmd/fastqueue/task/* | cmd/fastqueue/queue/* | cmd/fastqueue/bench/*) echo test system manual ;;
     cmd/fastqueue/manifest/*) echo test system manual libraries kubelet kubernetes ;;
     cmd/fastqueue/admin/*) echo test system system_slow manual deploy kubelet machines ;;
     deploy/helm/* | deploy/kubernetes*) echo test system kubelet kubernetes release ;;
-    deploy/*) echo test deploy kubelet manual alone compatibility sdk release ;;
+    deploy/*) echo test deploy kubelet manual alone compatibility sdk release containers ;;
     scripts/seeded_breaks/* | scripts/check_guard.sh) echo seeded_breaks ;;
     scripts/compare/*) echo test python typescript ;;
     scripts/release_server.py) echo python libraries release ;;

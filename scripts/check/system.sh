@@ -12,7 +12,7 @@ tests_that_run_alone() {
 }
 
 # Tests with these names or in these folders have a step of their own.
-named_step_tests='^TestSystem(Quick|Airflow|Arm64|Kubelet|Kubernetes|Machines|Relay|Sandbox|Soak|Spring|Release$)'
+named_step_tests='^TestSystem(Quick|Airflow|Arm64|Containers|Kubelet|Kubernetes|Machines|Relay|Sandbox|Soak|Spring|Release$)'
 alone_tests="^\$$(tests_that_run_alone || true)"
 own_step_names="$named_step_tests|$alone_tests"
 own_step_folders=(httpd/console systemtest/{compatibility,contract,deploy,libraries,manual,producers,site})
