@@ -27,6 +27,8 @@ var intendedBreaks = []intendedBreak{
 			"TestSystemQuickFilesOfApply": {"$.queues.*.edition", "$.queues.*.workflow"},
 		},
 	},
+	{changelog: "allows less than 256 MiB"},
+	{changelog: "The chart requests as much memory"},
 }
 
 func TestSystemQuickBreaksAreInTheChangelog(t *testing.T) {
