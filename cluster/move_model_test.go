@@ -180,7 +180,7 @@ func (m *moveModel) machineSteps(machine int) {
 		m.add(next, "member %d accepts machine %d", member, machine)
 		switch {
 		case int(known) == machine || !w.directories[known].exists:
-		case d.from != 0 && !d.isAccepted || m.rule(&w, machine, int(known), false):
+		case m.rule(&w, machine, int(known), false):
 			m.exit(machine, int(known), "a member ends machine %d for machine %d")
 		case m.rule(&w, int(known), machine, false):
 			m.dismiss(machine, int(known))
@@ -231,8 +231,12 @@ func (m *moveModel) exit(loser, winner int, action string) {
 	m.add(w, action, loser, winner)
 }
 
+func (w *modelWorld) isRejectedCopy(machine int, isCalled bool) bool {
+	return !isCalled && w.directories[machine].from != 0 && !w.directories[machine].isAccepted
+}
+
 func byStanding(w *modelWorld, own, other int, isCalled bool) bool {
-	return yields(w.standing(own), w.standing(other), isCalled)
+	return w.isRejectedCopy(own, isCalled) || yields(w.standing(own), w.standing(other), isCalled)
 }
 
 func TestMoveModel(t *testing.T) {
@@ -259,7 +263,7 @@ func TestMoveModelRejectsOtherRules(t *testing.T) {
 				}
 				return transport.Standing{Term: 1, Index: rank(w, machine)}
 			}
-			return yields(standing(own), standing(other), isCalled)
+			return w.isRejectedCopy(own, isCalled) || yields(standing(own), standing(other), isCalled)
 		}
 	}
 	for name, rule := range map[string]moveRule{
