@@ -7,9 +7,10 @@
 // The tests are in subpackages, which share the package harness. A test calls t.Parallel and waits
 // for conditions, or has a comment that begins with "Runs alone, because".
 //
-//   - Parts of the product: cli, cluster, containers, deploy, relay, manual for the guides, and site for their HTML.
+//   - Parts of the product: cli, cluster, containers, deploy, machines for separate networks, relay, manual for
+//     the guides, and site for their HTML.
 //   - Clients: contract (workers), producers, libraries (as installed) and sdk (the AWS SDKs).
 //   - Earlier releases: compatibility and migration.
 //   - Measurements: bench, soak for slow growth, and scale for very large clusters.
-//   - Support: asroot, fixture, kubernetes, release and sandbox.
+//   - Support: asroot, fixture, kubernetes, release, sandbox and traffic.
 package systemtest
