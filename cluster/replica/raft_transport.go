@@ -33,6 +33,8 @@ type retryingTransport struct {
 	hanging func() uint64             // leaderLog.hanging
 	getLog  func(uint64, *raft.Log) error
 
+	entriesOfRaft int // the most entries that Raft puts into a request
+
 	connect   func(raft.ServerAddress) (*transport.FrameConn, error) // for pipelines; nil: none
 	isDistant func() bool
 
@@ -71,8 +73,25 @@ func (t *retryingTransport) AppendEntries(id raft.ServerID, at raft.ServerAddres
 		}
 		return t.memberTransport.AppendEntries(id, at, args, resp)
 	}
+	t.refill(args)
 	t.prepare(id, args)
 	return t.retry(id, at, args, resp)
+}
+
+// appendEntries is the most entries in a request to a voter.
+const appendEntries = 64
+
+// refill adds the entries that Raft has left out because of a memory limit, as far as they are
+// small. With six entries for each round trip, a distant voter would never catch up.
+func (t *retryingTransport) refill(args *raft.AppendEntriesRequest) {
+	r, count := t.raft.Load(), len(args.Entries)
+	if r == nil || count == 0 || count != t.entriesOfRaft || count == appendEntries {
+		return
+	}
+	entries := t.readEntries(args.Entries, min(r.LastIndex(), args.Entries[0].Index+appendEntries-1))
+	if r.CurrentTerm() == args.Term { // otherwise the log may be that of another leader
+		args.Entries = entries
+	}
 }
 
 // prepare decides which entries and which commit index a member gets.

@@ -178,6 +178,7 @@ func (r *Replica) start(bootstrap bool) error {
 	r.conns = &raftConns{StreamLayer: r.port.RaftLayer(), open: map[*raftConn]bool{}}
 	log := newQuietLogger(r.log.Named("raft"))
 	r.transport = &retryingTransport{written: r.logs.written, hanging: r.logs.hanging, getLog: r.logs.GetLog}
+	r.transport.entriesOfRaft = r.config.Memory.Share(appendEntries)
 	library := newRaftTransport(r.conns, raftTimeout, log)
 	network := newAppendTransport(library, r.port.AppendLayer(), r.transport.admitCandidate)
 	r.transport.memberTransport = redialingTransport{memberTransport: network, ctx: r.ctx, stream: r.conns, log: log}
@@ -219,7 +220,7 @@ func (r *Replica) raftConfig() *raft.Config {
 	c.HeartbeatTimeout, c.ElectionTimeout = r.config.Heartbeat, r.config.Heartbeat
 	c.LeaderLeaseTimeout = r.config.LeaderLease
 	c.CommitTimeout = r.config.Commit
-	c.MaxAppendEntries = r.config.Memory.Share(64) // Raft reads this many at once, and each can have a megabyte
+	c.MaxAppendEntries = r.config.Memory.Share(appendEntries) // Raft reads this many at once, and each can have a megabyte
 	c.BatchApplyCh = !r.config.Unbuffered
 	c.ShutdownOnRemove = false
 	c.TrailingLogs = r.config.TrailingLogs
