@@ -114,8 +114,9 @@ func (d Dialer) anyIP(ctx context.Context, network, address string) (net.Conn, e
 		if len(ips) < 2 {
 			return nil, cmp.Or(err, fmt.Errorf("%s has no other IP address", host))
 		}
-		other := race(ctx, len(ips)-1, false, func(ctx context.Context, i int) (net.Conn, error) {
-			return d.Connect(ctx, network, net.JoinHostPort(ips[i+1], port))
+		// DNS can rotate its answers, so the first address may be another one than that of attempt 0.
+		other := race(ctx, len(ips), false, func(ctx context.Context, i int) (net.Conn, error) {
+			return d.Connect(ctx, network, net.JoinHostPort(ips[(i+1)%len(ips)], port))
 		})
 		return other.conn, other.err
 	})

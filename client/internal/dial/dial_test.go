@@ -101,3 +101,13 @@ func TestDialContext(t *testing.T) {
 		})
 	}
 }
+
+func TestNameWhoseAddressesRotate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, began := fakeDialer(new(atomic.Int32)), time.Now()
+		d.Lookup = func(context.Context, string) ([]string, error) { return []string{"near", "dead"}, nil }
+		if _, err := d.DialContext(t.Context(), "tcp", "dead+near:80"); err != nil || time.Since(began) != 2*Step {
+			t.Errorf("after %s: %v", time.Since(began), err)
+		}
+	})
+}

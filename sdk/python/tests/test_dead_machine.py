@@ -2,6 +2,7 @@
 
 import asyncio
 import socket
+import threading
 from contextlib import ExitStack, suppress
 from urllib.parse import urlsplit
 
@@ -46,6 +47,24 @@ def test_name_with_dead_addresses(fastqueue_node, queue, dead_port, no_node, res
     seen = []
     blocking.work(lambda job: seen.append(job.data), until_empty=True, handle_signals=False)
     assert sorted(seen) == ["async", "blocking"]
+
+
+def test_silent_name_of_another_node_is_skipped(fastqueue_node, queue, dead_port, monkeypatch):
+    real, released, was_released = socket.getaddrinfo, threading.Event(), []
+
+    def lookup(host, *arguments, **options):
+        if host == "silent.test":
+            was_released.append(released.wait(20))
+            raise socket.gaierror
+        return real(host, *arguments, **options)
+
+    monkeypatch.setattr(socket, "getaddrinfo", lookup)
+    urls = [f"http://127.0.0.1:{dead_port}", "http://silent.test", fastqueue_node.url]
+    try:
+        Client(urls, api_key=fastqueue_node.api_key, timeout=5, retry_timeout=0).queue(queue.name).send(1)
+        assert False not in was_released
+    finally:
+        released.set()
 
 
 @pytest.mark.parametrize("nodes", [1, 2])

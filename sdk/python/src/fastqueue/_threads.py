@@ -15,9 +15,13 @@ def to_thread[T](function: Callable[..., T], *arguments: Any) -> asyncio.Future[
     try:
         return asyncio.get_running_loop().run_in_executor(None, call)
     except RuntimeError:
-        future: Future[T] = Future()
-        threading.Thread(target=_run, args=(call, future), name="fastqueue-call", daemon=True).start()
-        return asyncio.wrap_future(future)
+        return asyncio.wrap_future(in_daemon_thread(call))
+
+
+def in_daemon_thread[T](call: Callable[[], T]) -> Future[T]:
+    future: Future[T] = Future()
+    threading.Thread(target=_run, args=(call, future), name="fastqueue-call", daemon=True).start()
+    return future
 
 
 def _run[T](call: Callable[[], T], future: Future[T]) -> None:

@@ -6,10 +6,12 @@ import selectors
 import socket
 from collections.abc import Callable, Coroutine, Iterator, Sequence
 from contextlib import suppress
+from functools import partial
 from typing import Any
 
 from .. import _clock as time
 from .._settings import Address
+from .._threads import in_daemon_thread
 
 STEP = 0.25
 """The seconds of head start that an attempt to connect has over the next one."""
@@ -25,7 +27,7 @@ class OvertakenError(Exception):
 
 
 def connect(addresses: Sequence[Address], timeout: float) -> socket.socket:
-    """Connects to any IP address of the first node, unless another node is faster. It needs no thread."""
+    """Connects to any IP address of the first node, unless another node is faster."""
     own = socket.getaddrinfo(addresses[0].host, addresses[0].port, type=socket.SOCK_STREAM)
     targets, own_failures = _targets(own, addresses), 0
     deadline = time.monotonic() + timeout
@@ -57,8 +59,10 @@ def _targets(own: Sequence[Any], addresses: Sequence[Address]) -> Iterator[tuple
     """Yields the results of getaddrinfo with the position of their node. It looks up a node only when its turn comes."""
     yield from ((0, target) for target in own)
     for position, address in enumerate(addresses[1:], 1):
-        with suppress(OSError):  # a request to that node will report it
-            yield from ((position, target) for target in socket.getaddrinfo(address.host, address.port, type=socket.SOCK_STREAM))
+        look_up = partial(socket.getaddrinfo, address.host, address.port, type=socket.SOCK_STREAM)
+        # A silent name server must not delay the first node. A request to this one will report any error.
+        with suppress(OSError, RuntimeError):  # an interpreter that is exiting starts no thread
+            yield from ((position, target) for target in in_daemon_thread(look_up).result(STEP))
 
 
 def _begin(target: Any) -> socket.socket:
