@@ -166,7 +166,7 @@ func (m *mover) finish(ctx context.Context, port *transport.Port, haveAllRespond
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.move = move{HaveAllMoved: !m.move.IsAccepted}
+	m.move = move{HaveAllMoved: !m.move.IsAccepted && len(m.move.Members) > 1}
 	var err error
 	if m.move.HaveAllMoved {
 		err = m.save()
