@@ -20,7 +20,10 @@ type memoryLimit struct {
 	source       string // empty without a limit
 	runtimeBytes int64  // for debug.SetMemoryLimit
 	unreadable   error  // why the limit of the cgroup is unknown
+	ofCgroup     memory.Limit
 }
+
+const cgroupSource = "the container or cgroup"
 
 // limitMemory finds the limit of this process, and makes the garbage collector keep it.
 var limitMemory = sync.OnceValue(func() memoryLimit {
@@ -42,9 +45,9 @@ func findMemoryLimit(ofCgroup memlimit.Provider, ofVariable int64) memoryLimit {
 		m.unreadable = err
 	default:
 		limit := memory.Limit(bytes)
-		m.runtimeBytes = min(ofVariable, limit.Runtime())
+		m.ofCgroup, m.runtimeBytes = limit, min(ofVariable, limit.Runtime())
 		if int64(limit) <= ofVariable {
-			m.Limit, m.source = limit, "the container or cgroup"
+			m.Limit, m.source = limit, cgroupSource
 		}
 	}
 	return m
@@ -52,9 +55,13 @@ func findMemoryLimit(ofCgroup memlimit.Provider, ofVariable int64) memoryLimit {
 
 // check returns an error if a node cannot run within the limit.
 func (m memoryLimit) check() error {
-	if m.Limit != 0 && m.Limit < memory.Least {
-		return fmt.Errorf("the memory limit of %s is %s, and a node needs at least %s: raise it, for full speed to %s",
-			m.source, m.Limit, memory.Least, memory.Ample)
+	const text = "the memory limit of %s is %s, and a node needs at least %s: raise it, for full speed to %s"
+	leastForRuntime := memory.Limit(memory.Least.Runtime()) >> 20 << 20 // in whole MiB
+	switch {
+	case m.ofCgroup != 0 && m.ofCgroup < memory.Least:
+		return fmt.Errorf(text, cgroupSource, m.ofCgroup, memory.Least, memory.Ample)
+	case m.Limit != 0 && m.Limit < leastForRuntime:
+		return fmt.Errorf(text, m.source, m.Limit, leastForRuntime, memory.Ample)
 	}
 	return nil
 }
