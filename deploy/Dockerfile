@@ -31,7 +31,7 @@ COPY --from=build --chown=65532:65532 /out/data /data
 USER 65532:65532
 ENV FASTQUEUE_DATA_DIR=/data
 # Also with a read-only root, "auth login" can write there. Its tokens stay in memory, and end with the container or pod.
-ENV FASTQUEUE_LOGIN_DIR=/dev/shm/fastqueue
+ENV FASTQUEUE_LOGIN_DIR=/dev/shm
 EXPOSE 9080 9081
 ENTRYPOINT ["/fastqueue"]
 # A single node. compose.yaml and kubernetes.yaml replace this command.

@@ -29,6 +29,7 @@ var intendedBreaks = []intendedBreak{
 	},
 	{changelog: "allows less than 256 MiB"},
 	{changelog: "The chart requests as much memory"},
+	{changelog: "The image keeps the logins"},
 }
 
 func TestSystemQuickBreaksAreInTheChangelog(t *testing.T) {

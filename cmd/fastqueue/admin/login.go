@@ -20,8 +20,8 @@ func newLoginCommand() *cobra.Command {
 		Long: `Log in, so that other commands need no password. "fastqueue auth logout" ends the login.
 
 The command asks for the password, or takes it from --password-file or FASTQUEUE_PASSWORD. It stores the login in the file
-fastqueue/login.json in your configuration directory, which only you can read. FASTQUEUE_LOGIN_DIR chooses another directory
-for login.json. Other commands renew the login when they use it.
+fastqueue/login.json in your configuration directory, which only you can read. FASTQUEUE_LOGIN_DIR replaces the configuration
+directory for that file. Other commands renew the login when they use it.
 
 If you give several --url, all of them must be nodes of one cluster. Later commands need only one of them.`,
 		Example: `  fastqueue auth login ada

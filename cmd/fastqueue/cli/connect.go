@@ -114,7 +114,9 @@ func (c *Connection) Credentials() (config client.Config, description string, er
 	if token, err := keyOfVariable(TokenVariable); c.Username == "" && (token != "" || err != nil) {
 		return client.Config{Token: token}, "access token of $" + TokenVariable, err
 	}
-	if store, err := OpenLoginStore(c.URLs); err == nil { // without a home directory there are no logins
+	if store, err := OpenLoginStore(c.URLs); ExitCode(err) == ExitUsage {
+		return config, "", err
+	} else if err == nil { // without a home directory there are no logins
 		login, err := store.read()
 		if err != nil {
 			return config, "", err

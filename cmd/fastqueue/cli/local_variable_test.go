@@ -47,11 +47,14 @@ func TestLoginDirectoryOfTheVariable(t *testing.T) {
 	t.Setenv(LoginDirVariable, dir)
 	store, err := OpenLoginStore(nil)
 	must(t, err)
-	if want := filepath.Join(dir, loginFile); store.Path() != want {
+	if want := filepath.Join(dir, "fastqueue", loginFile); store.Path() != want {
 		t.Errorf("the login is in %s, want %s", store.Path(), want)
 	}
 	t.Setenv(LoginDirVariable, `"`+dir+`"`)
 	if _, err := OpenLoginStore(nil); ExitCode(err) != ExitUsage {
 		t.Errorf("with quotes: %v", err)
+	}
+	if _, _, err := (&Connection{URLs: []string{DefaultURL}}).Credentials(); ExitCode(err) != ExitUsage {
+		t.Errorf("a command with quotes: %v", err)
 	}
 }

@@ -62,7 +62,7 @@ func OpenLoginStore(urls []string) (*LoginStore, error) {
 		if err = cmp.Or(err, checkPathOfVariable(LoginDirVariable, dir)); err != nil {
 			return nil, Usage(err)
 		}
-		return newLoginStore(dir, urls), nil
+		return newLoginStore(filepath.Join(dir, "fastqueue"), urls), nil
 	}
 	config, err := os.UserConfigDir()
 	if err != nil {
