@@ -3,12 +3,15 @@
 import asyncio
 import socket
 import threading
+import time
 from contextlib import ExitStack, suppress
+from types import SimpleNamespace
 from urllib.parse import urlsplit
 
 import pytest
 
 from fastqueue import AsyncClient, Client, UnavailableError
+from fastqueue._net import _race
 
 
 @pytest.fixture
@@ -65,6 +68,19 @@ def test_silent_name_of_another_node_is_skipped(fastqueue_node, queue, dead_port
         assert False not in was_released
     finally:
         released.set()
+
+
+def test_slow_name_of_another_node_stays_in_the_race(fastqueue_node, dead_port, monkeypatch):
+    real = socket.getaddrinfo
+
+    def lookup(host, *arguments, **options):
+        time.sleep(2 * _race.STEP if host == "localhost" else 0)
+        return real(host, *arguments, **options)
+
+    monkeypatch.setattr(socket, "getaddrinfo", lookup)
+    nodes = [SimpleNamespace(host="127.0.0.1", port=dead_port), SimpleNamespace(host="localhost", port=urlsplit(fastqueue_node.url).port)]
+    with pytest.raises(_race.OvertakenError):
+        _race.connect(nodes, 20)
 
 
 @pytest.mark.parametrize("nodes", [1, 2])

@@ -4,7 +4,9 @@ import asyncio
 import os
 import selectors
 import socket
+from collections import deque
 from collections.abc import Callable, Coroutine, Iterator, Sequence
+from concurrent.futures import FIRST_COMPLETED, Future, wait
 from contextlib import suppress
 from functools import partial
 from typing import Any
@@ -56,13 +58,25 @@ def connect(addresses: Sequence[Address], timeout: float) -> socket.socket:
 
 
 def _targets(own: Sequence[Any], addresses: Sequence[Address]) -> Iterator[tuple[int, Any]]:
-    """Yields the results of getaddrinfo with the position of their node. It looks up a node only when its turn comes."""
+    """Yields the results of getaddrinfo with the position of their node. It looks up a node only when its turn comes.
+
+    After each step without an answer it yields no target, so a silent name server does not block the open attempts.
+    """
     yield from ((0, target) for target in own)
-    for position, address in enumerate(addresses[1:], 1):
-        look_up = partial(socket.getaddrinfo, address.host, address.port, type=socket.SOCK_STREAM)
-        # A silent name server must not delay the first node. A request to this one will report any error.
-        with suppress(OSError, RuntimeError):  # an interpreter that is exiting starts no thread
-            yield from ((position, target) for target in in_daemon_thread(look_up).result(STEP))
+    rivals = deque(enumerate(addresses[1:], 1))
+    lookups: dict[Future[Sequence[Any]], int] = {}
+    while rivals or lookups:
+        if rivals:
+            position, rival = rivals.popleft()
+            with suppress(RuntimeError):  # an interpreter that is exiting starts no thread
+                lookups[in_daemon_thread(partial(socket.getaddrinfo, rival.host, rival.port, type=socket.SOCK_STREAM))] = position
+        answered, _ = wait(lookups, STEP, FIRST_COMPLETED)
+        if not answered:
+            yield 0, None
+        for lookup in answered:
+            position = lookups.pop(lookup)
+            with suppress(OSError):  # a request to that node will report it
+                yield from ((position, target) for target in lookup.result())
 
 
 def _begin(target: Any) -> socket.socket:
