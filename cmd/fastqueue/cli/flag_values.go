@@ -116,7 +116,7 @@ func (c *Configuration) completePaths(flags *pflag.FlagSet) (err error) {
 
 // strayText matches what a shell would remove or replace in a line such as DIR="/data" # comment. Docker's
 // --env-file keeps all of it, and systemd keeps the comment.
-var strayText = regexp.MustCompile(`^["'#$\s]|\s#|\s$`)
+var strayText = regexp.MustCompile(`^["'#\s]|\$[\w{]|\s#|\s$`)
 
 // checkPathOfVariable refuses a path with stray text, unless a file has exactly that name. A node
 // would otherwise begin a new, empty cluster beside its data.
@@ -124,8 +124,8 @@ func checkPathOfVariable(variable, path string) error {
 	if !strayText.MatchString(path) || FileExists(path) {
 		return nil
 	}
-	return fmt.Errorf("%s is the path %#q, which does not exist: remove the quotes, the comment, the $ or the outer spaces "+
-		"from the variable, or create the path if they belong to its name", variable, path)
+	return fmt.Errorf("%s is the path %#q, which does not exist: remove the quotes, the comment or the outer spaces "+
+		"from the variable, replace $NAME by its value, or create the path if they belong to its name", variable, path)
 }
 
 // ExpandHome replaces ~ at the start of a path. A shell does not do that in --flag=~/x, between
