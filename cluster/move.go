@@ -46,7 +46,7 @@ const moveFile = "move.json"
 // move is the content of moveFile. From is empty if no member can have missed a move.
 type move struct {
 	From       []string          `json:"from"`    // the former addresses of this node
-	Members    map[string]string `json:"members"` // the addresses of the other members before the move, by node ID
+	Members    map[string]string `json:"members"` // the addresses of all members before the move, by node ID
 	IsAccepted bool              `json:"accepted"`
 
 	// HaveAllMoved says that all members know the move, but each has moved, too. They can be staging copies.
