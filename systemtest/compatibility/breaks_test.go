@@ -28,7 +28,12 @@ var intendedBreaks = []intendedBreak{
 		},
 	},
 	{changelog: "allows less than 256 MiB"},
-	{changelog: "The chart requests as much memory"},
+	{
+		changelog: "The chart requests as much memory",
+		findings: map[string][]string{
+			"TestSystemQuickHelmValues": {"default .resources.requests.memory"},
+		},
+	},
 	{changelog: "The image keeps the logins"},
 }
 
