@@ -21,13 +21,15 @@
 # Each line of output appears immediately, after the name of its step. A run ends with the slowest
 # system tests and the failures.
 #
-# The steps python, typescript and java must work without Git, and use only what macOS has: Bash 3.2
+# The steps test, python, typescript and java must work without Git, and use only what macOS has: Bash 3.2
 # and the BSD tools. The other steps can rely on Linux.
 set -euo pipefail
 ((BASH_VERSINFO[0] >= 5)) || set +u # older versions can take an empty array for an unset variable
 cd "$(dirname "$0")/.."
 command -v go >/dev/null || { echo "install Go first: https://go.dev/doc/install" >&2; exit 1; }
 unset "${!FASTQUEUE_@}" # The tests start their own nodes, and must not see the export line of "fastqueue dev".
+# The step "test" runs the README's command as a user does, without the build settings of a release.
+plain_settings=("GOFLAGS=${GOFLAGS:-}" "CGO_ENABLED=${CGO_ENABLED:-}")
 source scripts/check/environment.sh
 source scripts/check/install.sh
 source scripts/check/static.sh
@@ -40,7 +42,7 @@ source scripts/check/run.sh
 
 # Steps start in this order. Long ones come first, so that none is left to run alone at the end.
 static_steps=(gofmt shellcheck imports seeds layout determinism generated licenses vet staticcheck)
-quick_steps=("${static_steps[@]}" test system race java python typescript)
+quick_steps=("${static_steps[@]}" test long system race java python typescript)
 slow_steps=(alone containers java_heap race_slow contract compatibility system_slow libraries java_slow deploy
   kubelet kubernetes machines arm64 sdk release spring console site relay django frameworks manual
   seeded_bugs model)
@@ -52,7 +54,7 @@ nightly_steps=(airflow fuzz macos soak seeded_breaks)
 # These steps keep all CPUs busy, and their nodes have real timeouts. So they run first and in turn,
 # and only the static steps run at the same time, with a low priority. soak is here because it
 # compares latencies.
-exclusive_steps=(alone containers java_heap test soak)
+exclusive_steps=(alone containers java_heap test long soak)
 
 # These come next, in turn, because they leave room only for a waiting step.
 heavy_steps=(race race_slow contract kubelet)

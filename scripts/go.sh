@@ -1,5 +1,5 @@
 #!/bin/sh
-# Runs a command of Go with the build settings of a release, such as: scripts/go.sh test ./...
+# Runs a command of Go with the build settings of a release, such as: scripts/go.sh build ./cmd/fastqueue
 set -e
 # shellcheck source=scripts/check/environment.sh
 . "$(dirname "$0")/check/environment.sh"
@@ -8,8 +8,8 @@ case " $GOFLAGS $*" in
   *" -race"* | *" -asan"* | *" -msan"*) CGO_ENABLED=1 ;;
 esac
 
-# Go ends the tests of a package after 10 minutes, which a slow machine needs for cluster while it
-# still compiles. A later -timeout replaces this one.
+# Go ends the tests of a package after 10 minutes, which long tests and system tests can
+# need. A later -timeout replaces this one.
 if [ "${1:-}" = test ]; then
   shift
   set -- test -timeout=30m "$@"

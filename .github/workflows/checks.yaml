@@ -33,7 +33,8 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
         with: {go-version: 1.27.x, check-latest: true}
-      - run: scripts/go.sh test ./...
+      - run: go test ./...
+      - run: scripts/go.sh test -tags long ./...
   # The script lists the steps of the night, so a new step needs no line here. The static steps share a job.
   plan:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'

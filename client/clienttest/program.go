@@ -50,24 +50,13 @@ func build() (string, error) {
 	next := path + "." + rand.Text()
 	defer os.Remove(next)
 	// Unlike go build, go run caches the linked program, which saves several seconds.
-	cmd := goCommand(source, "run", "-mod=readonly", "-exec", "cp", "./cmd/fastqueue", next)
+	cmd := exec.Command("go", "run", "-mod=readonly", "-exec", "cp", "./cmd/fastqueue", next)
 	cmd.Dir = source
 	cmd.Env = append(cmd.Environ(), "GOWORK=off")
 	if _, err := output(cmd); err != nil {
 		return "", err
 	}
 	return path, os.Rename(next, path)
-}
-
-// goCommand returns a command of Go with the build settings of a release. The exception is a plain
-// "go test" in FastQueue's own module, which has already compiled the server with other settings.
-func goCommand(source string, args ...string) *exec.Cmd {
-	goMod, _ := output(exec.Command("go", "env", "GOMOD"))
-	if filepath.Dir(goMod) == source && !strings.Contains(os.Getenv("GOFLAGS"), "nomsgpack") {
-		return exec.Command("go", args...)
-	}
-	// Files in the module cache are not executable.
-	return exec.Command("sh", append([]string{"scripts/go.sh"}, args...)...)
 }
 
 // output runs a command. Its error includes what the command has complained about.

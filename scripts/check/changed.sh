@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Says which steps a change needs. The first rule that matches a path counts.
+# Says which steps a change needs. The first rule that matches a path counts, and "test" includes "long".
 
 library_steps() { echo "documents system:$1 contract:$1 compatibility:$1"; }
 
@@ -98,5 +98,5 @@ changed_steps() {
   [[ -n $paths ]] ||
     usage_error "nothing has changed since $since; name an earlier commit, as in: changed HEAD~3"
   while read -r path; do steps_of_path "$path" || true; done <<<"$paths" |
-    tr ' ' '\n' | sort -u | xargs echo
+    tr ' ' '\n' | sed 's/^test$/test long/' | sort -u | xargs echo
 }

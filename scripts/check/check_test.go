@@ -104,7 +104,7 @@ func TestChangedPathsSelectSteps(t *testing.T) {
 		"sdk/python/a.py auth/a.go": "contract -contract:python libraries:python -fuzz:auth vet",
 		"docs/outbox.md":            "links relay -contract",
 		"docs/guide.md":             "links documents system manual -test",
-		"docs/api.md":               "links test -contract",
+		"docs/api.md":               "links test long -contract",
 		"cmd/fastqueue/job/a.go":    "vet test system manual -contract -alone",
 		"docs/new.md":               "links -test -manual -relay -vet -site",
 		"cluster/transport/a.go":    "kubelet machines arm64",
@@ -269,6 +269,27 @@ func TestSeedIsFixedUnlessANewOneIsWanted(t *testing.T) {
 		t.Errorf("the seeds are %q, want 1 twice and two new ones", seeds)
 	}
 	r.ok("tail -n 1 printed | grep CHECK_SEED=" + seeds[3])
+}
+
+func TestReadmesTestCommandHasOnlyTheUsersSettings(t *testing.T) {
+	r := newRepository(t)
+	r.limitPrograms("")
+	r.write("fake", "#!/bin/sh\necho \"[$GOFLAGS] [$CGO_ENABLED] go $*\" >&2\n")
+	r.prints("GOFLAGS= CGO_ENABLED= PATH=$PWD/bin check test", "[] [] go test ./...")
+	r.prints("GOFLAGS=-p=1 CGO_ENABLED=0 PATH=$PWD/bin check test", "[-p=1] [0] go test ./...")
+}
+
+func TestLongStepRunsOnlyTheTaggedTests(t *testing.T) {
+	r := newRepository(t)
+	r.fails("check long", `no file has the build tag "long"`)
+	r.write("go.mod", "module example.com/m\n\ngo 1.27\n")
+	const header = "package fsm\n\nimport \"testing\"\n\n"
+	r.write("fsm/quick_test.go", header+`func TestQuick(t *testing.T) { t.Error() }`)
+	r.write("fsm/slow_test.go", "//go:build long\n\n"+header+`func TestSlow(t *testing.T) { t.Error() }`)
+	out, err := r.run("chmod +x scripts/go.sh && check long")
+	if err == nil || !strings.Contains(out, "FAIL: TestSlow") || strings.Contains(out, "TestQuick") {
+		t.Errorf("%v, want that only TestSlow runs and fails:\n%s", err, out)
+	}
 }
 
 func TestGoRunsWithTheSettingsOfARelease(t *testing.T) {

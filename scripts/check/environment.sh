@@ -1,8 +1,8 @@
 # shellcheck shell=sh
 # The environment of all checks. scripts/go.sh and TypeScript's script read it with a plain sh.
 
-# These are the build settings of a release. Tests and benchmarks use them too, so they run what
-# ships and share one build cache.
+# These are the build settings of a release. System tests and benchmarks need them to run what
+# ships. The other checks use them to share one build cache, except for the step "test".
 # - With cgo, Pebble would allocate its memory outside Go's heap, and compile a C library.
 # - nomsgpack leaves out a codec of gin that no route uses.
 # - Without -trimpath, the keys of Go's build cache contain the folder of the checkout, and each

@@ -4,17 +4,30 @@
 # Tests have small heaps, which Go would otherwise collect all the time.
 test_gogc=400
 
+# Go does not notice that a cached result had another seed.
+flag_for_seed() { ((CHECK_SEED == 1)) || echo -count=1; }
+
+# shellcheck disable=SC2046,SC2154 # no flag or one; from check.sh and static.sh
 step_test() {
   export GOGC=$test_gogc
-  # Go does not notice that a cached result had another seed.
-  ((CHECK_SEED == 1)) || GOFLAGS+=' -count=1'
-  scripts/go.sh test ./...
-  # shellcheck disable=SC2154 # from static.sh
-  for module in "${other_modules[@]}"; do go -C "$module" test ./...; done
+  env "${plain_settings[@]}" go test $(flag_for_seed) ./...
+  for module in "${other_modules[@]}"; do go -C "$module" test $(flag_for_seed) ./...; done
 }
 
-# The part of the step "test" that reads the files of the libraries.
-step_documents() { go test ./internal/version ./systemtest/manual; }
+# Runs the tests in the files with the build tag "long", which the step "test" leaves out.
+step_long() {
+  local files names packages
+  locked need_clone
+  mapfile -t files < <(git grep --untracked -l '^//go:build.*\blong\b' -- '*_test.go')
+  ((${#files[@]} > 0)) || { echo 'no file has the build tag "long"' >&2; return 1; }
+  names=$(sed -nE 's/^func ((Test|Fuzz|Example)\w*)\(.*/\1/p' "${files[@]}" | paste -sd '|')
+  mapfile -t packages < <(dirname "${files[@]/#/./}" | sort -u)
+  # shellcheck disable=SC2046 # no flag or one
+  GOGC=$test_gogc scripts/go.sh test -tags long -vet=off $(flag_for_seed) -run "^($names)\$" "${packages[@]}"
+}
+
+# The part of the steps "test" and "long" that reads the files of the libraries.
+step_documents() { scripts/go.sh test -tags long ./internal/version ./systemtest/manual; }
 
 # The part of the step "test" that reads every page. It needs no node.
 step_links() {
@@ -23,15 +36,15 @@ step_links() {
 }
 
 step_model() {
-  go test -vet=off ./fsm -run 'MatchesModel$' -rapid.nofailfile -model-seeds "${MODEL_SEEDS:-10}" -timeout 24h
-  go test -vet=off ./fsm -run 'AcceptedWork|WorkOutside' -workloads 1000 -timeout 1h
+  scripts/go.sh test -tags long -vet=off ./fsm -run 'MatchesModel$' -rapid.nofailfile -model-seeds "${MODEL_SEEDS:-10}" -timeout 24h
+  scripts/go.sh test -tags long -vet=off ./fsm -run 'AcceptedWork|WorkOutside' -workloads 1000 -timeout 1h
 }
 
 # Clusters need enough CPU time for their heartbeats, so as many tests run at once as there are CPUs.
 race() {
   locked need gcc:gcc,libc6-dev
   # No package can do without the detector, which would miss its allocations and report reused memory as a race.
-  GOGC=$test_gogc scripts/go.sh test -race -vet=off -parallel "$(nproc)" -timeout 30m "$@"
+  GOGC=$test_gogc scripts/go.sh test -race -tags long -vet=off -parallel "$(nproc)" -timeout 30m "$@"
 }
 
 # The quick step has the packages whose goroutines share the most state, and these tests of whole clusters. The slowest starts first.
@@ -72,7 +85,7 @@ step_seeded_bugs() { go run ./systemtest/torture seeded-bugs --any ack-before-co
 fuzz() {
   local output attempt
   for attempt in 1 2; do
-    output=$(go test -run '^$' -fuzz "^$1\$" -fuzztime "${FUZZ_TIME:-10s}" -fuzzminimizetime 5s "$2") && attempt=passed
+    output=$(scripts/go.sh test -tags long -run '^$' -fuzz "^$1\$" -fuzztime "${FUZZ_TIME:-10s}" -fuzzminimizetime 5s "$2") && attempt=passed
     tail -n 30 <<<"$output"
     [[ $attempt != passed ]] || return 0
     [[ $output == *$'\n    context deadline exceeded\nFAIL'* && $output != *'Failing input'* ]] || break

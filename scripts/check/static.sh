@@ -30,10 +30,10 @@ step_shellcheck() {
     xargs shellcheck --external-sources
 }
 
-# The tag "system" only adds files, so these commands see all code. The slower test steps do not repeat vet.
+# The tags "system" and "long" only add files, so these commands see all code. The slower test steps do not repeat vet.
 step_vet() {
   tune_go_tools
-  scripts/go.sh vet -tags system ./...
+  scripts/go.sh vet -tags system,long ./...
   scripts/go.sh vet -tags faultclock ./cmd/fastqueue/node
   go vet scripts/screenshots.go
   for module in "${other_modules[@]}"; do go -C "$module" vet ./...; done
@@ -44,7 +44,7 @@ step_macos() { GOOS=darwin GOARCH=arm64 go vet ./...; }
 
 step_staticcheck() {
   tune_go_tools
-  scripts/go.sh run "$staticcheck" -tags system ./...
+  scripts/go.sh run "$staticcheck" -tags system,long ./...
   scripts/go.sh run "$staticcheck" -tags faultclock ./cmd/fastqueue/node
   for module in "${other_modules[@]}"; do go -C "$module" run "$staticcheck" ./...; done
 }
@@ -59,7 +59,7 @@ step_seeds() {
   for patch in scripts/seeded_breaks/*.patch; do
     git apply --check "$patch" || { echo "$patch does not apply: update it" >&2; return 1; }
   done
-  go list -tags system -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' ./... |
+  go list -tags system,long -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' ./... |
     awk '/pgregory.net\/rapid/ && !/internal\/fixedseed/ { print "the tests of " $1 " must import internal/fixedseed"; bad = 1 }
       END { exit bad }'
 }
