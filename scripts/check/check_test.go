@@ -1,4 +1,5 @@
-// Package check tests scripts/check.sh in a repository that has only the scripts.
+//go:build long
+
 package check
 
 import (

@@ -46,7 +46,8 @@ test_flags=()
 system_tests() {
   local files names name any_name packages log status=0
   locked need_clone
-  mapfile -t files < <(git grep --untracked -l '^//go:build.*\bsystem\b' -- "${@:3}" | grep '_test\.go$')
+  mapfile -t files < <(git grep --untracked -l -e '^//go:build.*\bsystem\b' --and --not -e long -- "${@:3}" |
+    grep '_test\.go$')
   mapfile -t names < <(sed -n 's/^func \(Test\w*\)(t .*/\1/p' "${files[@]}" </dev/null |
     grep -E "$1" | grep -Ev "$2")
   ((${#names[@]} > 0)) || { echo "no system test matches $1" >&2; return 1; }

@@ -136,7 +136,7 @@ func (b *Bug) RunTest(ctx context.Context) (failure string, err error) {
 	}
 	defer os.RemoveAll(dir)
 	binary := filepath.Join(dir, "test")
-	if err := b.compile(ctx, binary, b.Test.Package, "scripts/go.sh", "test", "-tags", "long", "-c"); err != nil {
+	if err := b.compile(ctx, binary, b.Test.Package, "go", "test", "-tags", "long", "-c"); err != nil {
 		return "", err
 	}
 	pattern := "^" + b.Test.Name + "$"

@@ -1,0 +1,2 @@
+// Package check tests scripts/check.sh in a repository that has only the scripts.
+package check
