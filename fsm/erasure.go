@@ -8,8 +8,8 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
-// A node erases a group with searches and deletes (httpd/erasure.go). Each delete decides again
-// whether its job may go, because the job can begin a commit after the search has seen it.
+// A node erases a group with searches and deletes (httpd/internal/api/job/erasure.go).
+// Each delete decides again whether its job may go, because the job can begin a commit after the search has seen it.
 
 // The kinds of fsmpb.Remnant.
 const (

@@ -12,6 +12,7 @@ import (
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/api"
 )
 
 // forgedKey has the format of an API key, but does not exist.
@@ -138,7 +139,7 @@ func TestAPIKeysHaveTheirOwnQuota(t *testing.T) {
 	} {
 		r := httptest.NewRequest("GET", "/metrics", nil)
 		r.Header.Set("X-Api-Key", key)
-		if caller, err := identify(t.Context(), r); err != nil || idOf(caller.ID) != id {
+		if caller, err := identify(t.Context(), r); err != nil || api.FormatID(caller.ID) != id {
 			t.Errorf("%s: caller %d, %v", name, caller.ID, err)
 		}
 	}

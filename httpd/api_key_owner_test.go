@@ -8,6 +8,7 @@ import (
 	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/api"
 )
 
 const keysPath = "/v1/auth/api-keys"
@@ -39,7 +40,7 @@ func TestDeleteOfAKeyRejectsParameters(t *testing.T) {
 }
 
 // storeOwnedKey proposes the command with which earlier releases have created a key that a user owns.
-func (a *api) storeOwnedKey(owner, name string) (id, key string) {
+func (a *testAPI) storeOwnedKey(owner, name string) (id, key string) {
 	a.t.Helper()
 	n := a.server.node.(*stateNode)
 	u := n.fsm.Query(&fsmpb.Query{Op: &fsmpb.Query_GetUser{GetUser: &fsmpb.GetUser{Name: owner}}}).GetUser()
@@ -51,7 +52,7 @@ func (a *api) storeOwnedKey(owner, name string) (id, key string) {
 	if err != nil {
 		a.t.Fatal(err)
 	}
-	return idOf(result.GetApiKey().GetId()), key
+	return api.FormatID(result.GetApiKey().GetId()), key
 }
 
 func TestStoredKeyWithAnOwnerKeepsWorking(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 )
 
 // signedWith sends an SQS request with the credential that follows from a created key.
-func (a *api) signedWith(created reply, form string) reply {
+func (a *testAPI) signedWith(created reply, form string) reply {
 	a.t.Helper()
 	id, err := strconv.ParseUint(created.text("id"), 10, 64)
 	hash, ok := auth.HashAPIKey(created.text("key"))
@@ -45,7 +45,7 @@ const (
 	sqsList = "Action=ListQueues"
 )
 
-func (a *api) expectNoSQS(created reply, form string) {
+func (a *testAPI) expectNoSQS(created reply, form string) {
 	a.t.Helper()
 	if r := a.signedWith(created, form); r.status != 403 || !strings.Contains(r.body, "InvalidClientTokenId") {
 		a.t.Errorf("%s: %d %s, want 403 InvalidClientTokenId", form, r.status, r.body)

@@ -13,9 +13,9 @@ import (
 )
 
 // logTo returns what the server logs about the audit trail from now on.
-func (a *api) logTo() *bytes.Buffer {
+func (a *testAPI) logTo() *bytes.Buffer {
 	var log bytes.Buffer
-	a.server.auth = auth.New(auth.Config{Logger: hclog.New(&hclog.LoggerOptions{Output: &log})}, a.server.node.(testNode))
+	setAuth(a.server, auth.New(auth.Config{Logger: hclog.New(&hclog.LoggerOptions{Output: &log})}, a.server.node.(testNode)))
 	return &log
 }
 

@@ -75,7 +75,7 @@ func BenchmarkMessages(b *testing.B) {
 
 func benchRequest(b *testing.B, body []byte, result *fsmpb.Result) {
 	a := newAPI(b)
-	s := serverFor(Config{}, benchNode{a.node, result}, routes())
+	s := serverFor(Config{}, benchNode{a.node, result}, routes)
 	header := http.Header{"Authorization": {"Bearer " + a.token}, "Content-Type": {"application/json"}}
 	path := &url.URL{Path: "/v1/queue/orders"}
 	b.ReportAllocs()

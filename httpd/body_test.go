@@ -29,7 +29,7 @@ func (b *countedBody) Read(p []byte) (int, error) {
 // TestBodyLimitOfEachRoute checks the limit of each route.
 func TestBodyLimitOfEachRoute(t *testing.T) {
 	a := newStateAPI(t)
-	for _, rt := range routes() {
+	for _, rt := range routes(new(Server)) {
 		if rt.kind != write || rt.path == messagePath {
 			continue
 		}
@@ -121,7 +121,7 @@ func (b *stuckBody) Read(p []byte) (int, error) {
 }
 
 // slowly sends a request whose last byte does not arrive until the returned function is called.
-func (a *api) slowly(path, credential string, size int) (finish func()) {
+func (a *testAPI) slowly(path, credential string, size int) (finish func()) {
 	a.t.Helper()
 	stuck, end, ended := make(chan struct{}), make(chan struct{}), make(chan struct{})
 	r := httptest.NewRequest("POST", path, &stuckBody{stuck: func() { close(stuck) }, end: end, Reader: strings.NewReader(strings.Repeat(" ", size-1))})

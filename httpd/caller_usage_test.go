@@ -34,7 +34,7 @@ func (r *rig) callerOfRequests() {
 	r.must("PATCH", "/v1/queues/"+r.queue, `{"max_length":3}`)
 	key, path := r.newKey()
 	var log strings.Builder
-	r.server.logger = hclog.New(&hclog.LoggerOptions{Output: &log, Level: hclog.Debug})
+	setLogger(r.server, hclog.New(&hclog.LoggerOptions{Output: &log, Level: hclog.Debug}))
 	r.as(key, func() {
 		r.act(batch)
 		r.act(batch) // its second message does not fit
@@ -72,7 +72,7 @@ func (r *rig) callerOfSQS() {
 	const send = "Action=SendMessageBatch&SendMessageBatchRequestEntry.1.Id=a&SendMessageBatchRequestEntry.1.MessageBody=x"
 	r.must("PATCH", "/v1/queues/"+r.queue, `{"max_length":1}`)
 	r.must("POST", "/v1/auth/register", `{"username":"boto","password":"the password of the tests","can":["send sqs"]}`)
-	r.server.auth = auth.New(auth.Config{UnsignedAs: "boto"}, r.node)
+	setAuth(r.server, auth.New(auth.Config{UnsignedAs: "boto"}, r.node))
 	for range 2 {
 		in := httptest.NewRequest("POST", "http://localhost/000000000000/sqs", strings.NewReader(send))
 		in.RemoteAddr = "127.0.0.1:1234"

@@ -1,14 +1,14 @@
 package httpd
 
 import (
-	"cmp"
-	"errors"
 	"time"
 
 	"github.com/fastqueue/fastqueue/fsm"
-	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/httpd/console"
-	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
+	"github.com/fastqueue/fastqueue/httpd/internal/api"
+	"github.com/fastqueue/fastqueue/httpd/internal/api/access"
+	"github.com/fastqueue/fastqueue/httpd/internal/api/queue"
+	"github.com/fastqueue/fastqueue/httpd/internal/api/schedule"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 	"github.com/fastqueue/fastqueue/httpd/plan"
 )
@@ -17,74 +17,49 @@ import (
 // first change. An error is the sentence of the API. If it is about one field, it begins with the name of the field.
 
 // CheckQueue checks the declaration of a queue.
-func CheckQueue(q *plan.Queue) error { return sentenceOf(checkDeclared(q)) }
+func CheckQueue(q *plan.Queue) error { return api.Sentence(queue.CheckDeclared(q)) }
 
-func checkDeclared(q *plan.Queue) error {
-	_, err := settingsIn(jsonOf(q.Fields()))
-	return cmp.Or(q.Check(), err)
-}
-
-func settingsIn(body []byte) (*fsmpb.QueueSettings, error) {
-	var in newQueue
-	if err := decode.Strict(body, in.object().target()); err != nil {
-		return nil, err
-	}
-	settings, err := in.settings()
-	if err != nil {
-		return nil, err
-	}
-	return settings, fsm.CheckSettings(settings, nil)
-}
-
-// CheckSchedule checks the JSON that creates a schedule. Unless queue is nil, it is the JSON of the queue that must accept the
+// CheckSchedule checks the JSON that creates a schedule. Unless queueBody is nil, it is the JSON of the queue that must accept the
 // message.
-func CheckSchedule(body, queue []byte) error {
-	schedule, err := scheduleIn(body, time.Now())
-	if err != nil || queue == nil || schedule.Paused {
-		return sentenceOf(err)
+func CheckSchedule(body, queueBody []byte) error {
+	parsed, err := schedule.Parse(body, time.Now())
+	if err != nil || queueBody == nil || parsed.Paused {
+		return api.Sentence(err)
 	}
-	settings, err := settingsIn(queue)
+	settings, err := queue.ParseSettings(queueBody)
 	if err != nil {
-		return sentenceOf(err)
+		return api.Sentence(err)
 	}
-	return sentenceOf(fsm.CheckSettings(settings, schedule.Message))
+	return api.Sentence(fsm.CheckSettings(settings, parsed.Message))
 }
 
 // CheckUser checks the JSON that creates a user, but not its password.
 func CheckUser(body []byte) error {
-	var in newUser
+	var in access.NewUser
 	if err := decode.Strict(body, &in); err != nil {
-		return sentenceOf(err)
+		return api.Sentence(err)
 	}
-	return sentenceOf(decode.CheckUserName(in.Username))
+	return api.Sentence(decode.CheckUserName(in.Username))
 }
 
 // CheckAPIKey checks the JSON that creates an API key, but not the key itself.
 func CheckAPIKey(body []byte) error {
-	var in newAPIKey
+	var in access.NewAPIKey
 	if err := decode.Strict(body, &in); err != nil {
-		return sentenceOf(err)
+		return api.Sentence(err)
 	}
-	_, err := in.check()
-	return sentenceOf(err)
+	_, err := in.Check()
+	return api.Sentence(err)
 }
 
 // CheckIssuer checks the JSON of a trusted issuer. It can have the field name.
 func CheckIssuer(body []byte) error {
-	_, err := issuerIn(body, "")
-	return sentenceOf(err)
+	_, err := access.ParseIssuer(body, "")
+	return api.Sentence(err)
 }
 
 // CheckQuotaPrefix checks the prefix of a quota.
-func CheckQuotaPrefix(prefix string) error { return sentenceOf(checkQuotaPrefix(prefix)) }
-
-func sentenceOf(err error) error {
-	if e, ok := errors.AsType[*fsm.Error](err); ok {
-		_, _, text := apierror.Explain(e)
-		return errors.New(text)
-	}
-	return err
-}
+func CheckQuotaPrefix(prefix string) error { return api.Sentence(queue.CheckQuotaPrefix(prefix)) }
 
 // QueueWarning returns the warning that the API and the console give for settings that contradict each other, or an empty text.
 func QueueWarning(setting func(name string) int64) string { return console.QueueWarning(setting) }

@@ -20,10 +20,10 @@ import (
 )
 
 // listening is newAPI with a listener and custom limits.
-func listening(t *testing.T, limits Limits) *api {
+func listening(t *testing.T, limits Limits) *testAPI {
 	t.Helper()
 	a := newAPI(t)
-	a.server = serverFor(Config{Addr: "127.0.0.1:0", Limits: limits}, a.node, routes())
+	a.server = serverFor(Config{Addr: "127.0.0.1:0", Limits: limits}, a.node, routes)
 	if err := a.server.Open(); err != nil {
 		t.Fatal(err)
 	}
@@ -39,7 +39,7 @@ func listening(t *testing.T, limits Limits) *api {
 }
 
 // dial opens a connection with a deadline.
-func (a *api) dial() net.Conn {
+func (a *testAPI) dial() net.Conn {
 	a.t.Helper()
 	conn, err := net.Dial("tcp", a.server.Addr().String())
 	if err != nil {
@@ -53,7 +53,7 @@ func (a *api) dial() net.Conn {
 }
 
 // sendAll writes a whole request before it reads the response. It returns the status and the body.
-func (a *api) sendAll(header, body string) (status int, text string) {
+func (a *testAPI) sendAll(header, body string) (status int, text string) {
 	a.t.Helper()
 	conn := a.dial()
 	if _, err := io.WriteString(conn, header+"\r\n\r\n"+body); err != nil {
@@ -62,7 +62,7 @@ func (a *api) sendAll(header, body string) (status int, text string) {
 	return a.readResponse(conn)
 }
 
-func (a *api) readResponse(conn net.Conn) (status int, text string) {
+func (a *testAPI) readResponse(conn net.Conn) (status int, text string) {
 	a.t.Helper()
 	response, err := http.ReadResponse(bufio.NewReader(conn), nil)
 	if err != nil {

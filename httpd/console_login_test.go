@@ -26,7 +26,7 @@ import (
 
 // loginProvider is a small OpenID Connect provider, and a server that trusts it as the issuer sso.
 type loginProvider struct {
-	*api
+	*testAPI
 	http      *httptest.Server
 	log       bytes.Buffer
 	grants    sync.Map // from a code to the http.HandlerFunc that exchanges it once
@@ -39,8 +39,8 @@ const loginSecret = "secret-of-the-client"
 func newLoginProvider(t *testing.T) *loginProvider {
 	p := &loginProvider{key: ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))}
 	logger := hclog.New(&hclog.LoggerOptions{Output: &p.log, Level: hclog.Debug})
-	p.api = newStateAPIWith(t, Config{Logger: logger})
-	p.server.auth = auth.New(auth.Config{Logger: logger}, p.server.node.(*stateNode))
+	p.testAPI = newStateAPIWith(t, Config{Logger: logger})
+	setAuth(p.server, auth.New(auth.Config{Logger: logger}, p.server.node.(*stateNode)))
 	p.http = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
 		switch r.URL.Path {

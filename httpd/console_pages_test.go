@@ -15,12 +15,12 @@ import (
 
 // shownPage is a page of the console, rendered from the real state machine.
 type shownPage struct {
-	*api
+	*testAPI
 	html, text string
 }
 
 // openPage follows redirects. The address can lack its first part, /console.
-func (a *api) openPage(address string) shownPage {
+func (a *testAPI) openPage(address string) shownPage {
 	a.t.Helper()
 	r, w := httptest.NewRequest("GET", console.Path+strings.TrimPrefix(address, console.Path), nil), httptest.NewRecorder()
 	r.AddCookie(&http.Cookie{Name: console.CookieName("c1"), Value: a.token})
@@ -107,7 +107,7 @@ func TestConsoleGoesBackOnePage(t *testing.T) {
 }
 
 // failNext lets the next job of a queue die.
-func (a *api) failNext(queue, reason string) {
+func (a *testAPI) failNext(queue, reason string) {
 	a.t.Helper()
 	receipt := handle(a.t.(*testing.T), a.action(queue, "ReceiveMessage", `"Worker":"w"`))
 	a.shows(a.action(queue, "ReturnMessage", `"ReceiptHandle":%q,"Error":%q,"Dead":true`, receipt, reason), `{}`)

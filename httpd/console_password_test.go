@@ -13,11 +13,11 @@ import (
 const adasLogin = "username=ada&password=12345678"
 
 // browserOfAda creates the user ada, and returns a browser that has logged in over HTTPS.
-func (a *api) browserOfAda(right string) *visitor {
+func (a *testAPI) browserOfAda(right string) *visitor {
 	a.t.Helper()
 	a.must("POST", "/v1/auth/register", `{"username":"ada","password":"12345678","can":["`+right+`"]}`)
 	jar, _ := cookiejar.New(nil) // never fails
-	v := &visitor{&loginProvider{api: a}, jar, "192.0.2.1:1"}
+	v := &visitor{&loginProvider{testAPI: a}, jar, "192.0.2.1:1"}
 	cookies := v.open("/console/login", adasLogin, 303, "/console").Result().Cookies()
 	if len(cookies) != 1 || !cookies[0].Secure || !cookies[0].HttpOnly || cookies[0].SameSite != http.SameSiteStrictMode {
 		a.t.Fatalf("a login over HTTPS sets the cookies %v", cookies)

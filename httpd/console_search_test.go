@@ -8,13 +8,13 @@ import (
 )
 
 // newCustomerAPI has the labels order and group in the queue q, and none in the queue log.
-func newCustomerAPI(t *testing.T) *api {
+func newCustomerAPI(t *testing.T) *testAPI {
 	a := newQueueAPI(t, `,"labels":["order","group"],"keep_finished":600,"max_schedules":100`)
 	a.must("POST", "/v1/queues", `{"name":"log","max_length":100000}`)
 	return a
 }
 
-func (a *api) scheduleCustomer(id, group string) {
+func (a *testAPI) scheduleCustomer(id, group string) {
 	a.t.Helper()
 	const schedule = `{"id":%q,"cron":"0 9 * * *","time_zone":"Asia/Tokyo","message":{"MessageBody":"digest","MessageGroupId":%q}}`
 	a.must("POST", "/v1/queues/q/schedules", fmt.Sprintf(schedule, id, group))

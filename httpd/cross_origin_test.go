@@ -11,7 +11,7 @@ import (
 // The test sends forms and scripts of another origin to each route that writes.
 func TestOtherOriginsCannotWrite(t *testing.T) {
 	a := newStateAPI(t)
-	for _, rt := range routes() {
+	for _, rt := range routes(new(Server)) {
 		if rt.kind != write {
 			continue
 		}

@@ -80,7 +80,7 @@ func (n slowClockNode) Now() time.Time { return n.stateNode.Now().Add(-24 * time
 func TestCustomerScheduleNeverBeginsInThePast(t *testing.T) {
 	a := newStateAPI(t)
 	a.must("POST", "/v1/queues", `{"name":"q","max_schedules":1}`)
-	a.server.node = slowClockNode{a.server.node.(*stateNode)}
+	setNode(a.server, slowClockNode{a.server.node.(*stateNode)})
 	a.wantIn("POST", digestSchedules, digestFor("ada", ""), 200, `"next":"2027-01-15T09:00:00Z"`)
 }
 

@@ -27,7 +27,7 @@ func declarations(mode, more string, queues ...string) string {
 	return `{"mode":"` + mode + `","app":"shop/python","queues":[` + strings.Join(queues, ",") + `]` + more + `}`
 }
 
-func (a *api) deploy(mode, more string, queues ...string) reply {
+func (a *testAPI) deploy(mode, more string, queues ...string) reply {
 	a.t.Helper()
 	return a.must("POST", deploymentsPath, declarations(mode, more, queues...))
 }
@@ -39,27 +39,27 @@ func (r reply) list(field string) (texts []string) {
 	return texts
 }
 
-func (a *api) lists(r reply, field string, want ...string) {
+func (a *testAPI) lists(r reply, field string, want ...string) {
 	a.t.Helper()
 	if got := r.list(field); !slices.Equal(got, want) {
 		a.t.Errorf("got the %s %q, want %q", field, got, want)
 	}
 }
 
-func (a *api) notes(r reply, part string) {
+func (a *testAPI) notes(r reply, part string) {
 	a.t.Helper()
 	if !strings.Contains(strings.Join(r.list("notes"), "\n"), part) {
 		a.t.Errorf("no note has %q: %s", part, r.body)
 	}
 }
 
-func (a *api) queueHas(name, fields string) {
+func (a *testAPI) queueHas(name, fields string) {
 	a.t.Helper()
 	a.shows(a.do("GET", "/v1/queues/"+name, ""), fields)
 }
 
 func TestDeploymentCreatesInOrderWithDefaults(t *testing.T) {
-	for name, newAPI := range map[string]func(*testing.T) *api{"today": newStateAPI, "during an upgrade": newUpgradingAPI} {
+	for name, newAPI := range map[string]func(*testing.T) *testAPI{"today": newStateAPI, "during an upgrade": newUpgradingAPI} {
 		t.Run(name, func(t *testing.T) {
 			a := newAPI(t)
 			queues := []string{

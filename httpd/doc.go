@@ -4,7 +4,7 @@
 //	                                                       |
 //	                                           auth.Caller, Node (package cluster)
 //
-// Start with routes.go, which has all routes and Actions. Their handlers are in a file for each resource, such as queue.go,
+// Start with routes.go, which has all routes and Actions. Their handlers are in the packages below internal/api,
 // and return a value or an error. respond.go turns both into a status and JSON. openapi.yaml documents the API, and the tests
 // compare it with every response.
 //
@@ -16,6 +16,7 @@
 //
 // Each package in the folder internal may import only those that follow it in this list:
 //
+//	api        the handlers, in a package for each group of resources, and the request that they get
 //	stream     the WebSocket protocol; stream.go connects it to Server
 //	sample     chooses the jobs that "check" replays, for all libraries
 //	wire       the JSON of messages, and the limits of bodies
@@ -29,5 +30,5 @@
 // Package sqs translates the API of Amazon SQS, and package console has the web pages. check.go
 // checks requests without a node.
 //
-// Handlers run on the goroutines of their connections (package port). They share only the fields of Server.
+// Handlers run on the goroutines of their connections (package port). They share only what Server gives them.
 package httpd

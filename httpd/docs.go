@@ -5,7 +5,7 @@ import (
 	"compress/gzip"
 	"context"
 	"crypto/sha256"
-	_ "embed" // for openapi.yaml
+	_ "embed"
 	"encoding/base64"
 	"encoding/json/jsontext"
 	"encoding/json/v2"
@@ -18,6 +18,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/httpd/internal/api"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/internal/input"
 )
@@ -56,7 +57,7 @@ func encodeNode(e *jsontext.Encoder, n *yaml.Node) error {
 	return errors.Join(n.Load(&value), json.MarshalEncode(e, &value))
 }
 
-func (s *Server) showOpenAPI(context.Context, *request) (any, error) { return openAPI() }
+func (s *Server) showOpenAPI(context.Context, *api.Request) (any, error) { return openAPI() }
 
 const (
 	docsPage = `<!DOCTYPE html>
@@ -79,7 +80,7 @@ const (
 )
 
 // showDocs shows the API document with Swagger UI. The page loads only files of this node.
-func (s *Server) showDocs(context.Context, *request) (any, error) {
+func (s *Server) showDocs(context.Context, *api.Request) (any, error) {
 	script := sha256.Sum256([]byte(docsScript))
 	policy := "default-src 'none'; script-src 'self' 'sha256-" + base64.StdEncoding.EncodeToString(script[:]) + "'; style-src 'self'; " +
 		"img-src data:; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
@@ -92,8 +93,8 @@ var docsFiles = map[string]string{
 	"swagger-ui-bundle.js": "text/javascript; charset=utf-8",
 }
 
-func (s *Server) showDocsFile(_ context.Context, r *request) (any, error) {
-	name := r.param("file")
+func (s *Server) showDocsFile(_ context.Context, r *api.Request) (any, error) {
+	name := r.Param("file")
 	contentType, ok := docsFiles[name]
 	if !ok {
 		return nil, &fsm.Error{Code: apierror.CodeNotFound}
@@ -103,7 +104,7 @@ func (s *Server) showDocsFile(_ context.Context, r *request) (any, error) {
 		return nil, fmt.Errorf("swagger UI: %w", err)
 	}
 	p := page{contentType: contentType, caching: "max-age=3600", own: true}
-	if acceptsGzip(r.http.Header) {
+	if acceptsGzip(r.HTTP.Header) {
 		p.encoding, p.body = "gzip", zipped
 		return p, nil
 	}

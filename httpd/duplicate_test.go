@@ -4,7 +4,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -54,11 +53,4 @@ func TestScheduleShowsASkippedDuplicate(t *testing.T) {
 		t.Fatal(err)
 	}
 	a.wantIn("GET", "/v1/schedules/s", "", 200, `"error":"","duplicate_of":"`+first+`"`)
-}
-
-func TestTaskShowsWhyItWasCancelled(t *testing.T) {
-	got := viewOfTask(&fsmpb.Task{Error: &fsmpb.Error{Code: fsm.CodeTargetNotFound, Queue: "gone"}}).Error
-	if want := "The message was not moved, because there is no queue gone. Create it, or choose another one."; got != want {
-		t.Errorf("got %q, want %q", got, want)
-	}
 }

@@ -11,24 +11,25 @@ import (
 
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/api/job"
 	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
 
 // erases follows an erasure of c17 to its end, and returns the number of requests. Each item of
 // kept is the start of "queue id: reason".
-func (a *api) erases(fields string, jobs, schedules uint64, kept ...string) (requests int) {
+func (a *testAPI) erases(fields string, jobs, schedules uint64, kept ...string) (requests int) {
 	a.t.Helper()
-	var sum erased
+	var sum job.Erased
 	for more := true; more; more = sum.Next != "" {
-		var page erased
+		var page job.Erased
 		body := a.must("POST", "/v1/erasures", fmt.Sprintf(`{"group":"c17","after":%q%s}`, sum.Next, fields)).body
 		if err := json.Unmarshal([]byte(body), &page); err != nil {
 			a.t.Fatal(err)
 		}
-		sum = erased{sum.Jobs + page.Jobs, sum.Schedules + page.Schedules, append(sum.Kept, page.Kept...), page.Next}
+		sum = job.Erased{Jobs: sum.Jobs + page.Jobs, Schedules: sum.Schedules + page.Schedules, Kept: append(sum.Kept, page.Kept...), Next: page.Next}
 		requests++
 	}
-	isKept := func(got notErased, want string) bool {
+	isKept := func(got job.NotErased, want string) bool {
 		return strings.HasPrefix(got.Queue+" "+got.ID+": "+got.Reason, want)
 	}
 	if sum.Jobs != jobs || sum.Schedules != schedules || !slices.EqualFunc(sum.Kept, kept, isKept) {
@@ -37,7 +38,7 @@ func (a *api) erases(fields string, jobs, schedules uint64, kept ...string) (req
 	return requests
 }
 
-func (a *api) scheduleForGroup(queue, id, group string) {
+func (a *testAPI) scheduleForGroup(queue, id, group string) {
 	a.t.Helper()
 	a.must("PATCH", "/v1/queues/"+queue, `{"max_schedules":1000}`)
 	const schedule = `{"id":%q,"cron":"0 9 * * *","message":{"MessageBody":"x","MessageGroupId":%q}}`
@@ -68,16 +69,16 @@ func TestErasure(t *testing.T) {
 func TestLargeErasureContinues(t *testing.T) {
 	t.Parallel()
 	a := newStateAPI(t)
-	for i := range erasurePages + 2 {
+	for i := range job.ErasurePages + 2 {
 		queue := fmt.Sprint("q", i)
 		a.must("POST", "/v1/queues", `{"name":"`+queue+`","keep_finished":60}`)
 		a.scheduleForGroup(queue, "daily", "c17")
 		a.sendMany(queue, 50, `"MessageBody":"x","MessageGroupId":"c17"`)
 	}
-	for i := range erasedPerPage { // the first request ends inside this queue, which is the tenth by name
+	for i := range job.ErasedPerPage { // the first request ends inside this queue, which is the tenth by name
 		a.scheduleForGroup("q7", fmt.Sprint("s", i), "c17")
 	}
-	if requests := a.erases("", 50*(erasurePages+2), erasurePages+2+erasedPerPage); requests < 4 {
+	if requests := a.erases("", 50*(job.ErasurePages+2), job.ErasurePages+2+job.ErasedPerPage); requests < 4 {
 		t.Errorf("the erasure takes only %d requests", requests)
 	}
 	a.finds("")
@@ -100,7 +101,7 @@ func TestErasureReportsWhatItKeeps(t *testing.T) {
 	t.Parallel()
 	a := newQueueAPI(t, `,"keep_finished":600`)
 	a.must("POST", "/v1/queues", `{"name":"refunds"}`)
-	c := &checkout{api: a, id: a.sendBody("q", "order", `,"MessageGroupId":"c17"`), features: editionFeatures}
+	c := &checkout{testAPI: a, id: a.sendBody("q", "order", `,"MessageGroupId":"c17"`), features: editionFeatures}
 	c.receive()
 	c.shows(c.try(`"Name":"charge","OnRollback":{"Queue":"refunds","MessageBody":"refund","MessageGroupId":"c17"}`), `{}`)
 	c.shows(c.saveStep(c.receipt, `"Name":"charge"`), `{}`)
@@ -146,7 +147,7 @@ func TestErasureWakesNoParent(t *testing.T) {
 	t.Parallel()
 	a := newQueueAPI(t, "")
 	a.must("POST", "/v1/queues", `{"name":"kids"}`)
-	c := &checkout{api: a, id: a.sendBody("q", "order", `,"MessageGroupId":"c17"`), features: editionFeatures}
+	c := &checkout{testAPI: a, id: a.sendBody("q", "order", `,"MessageGroupId":"c17"`), features: editionFeatures}
 	c.receive()
 	c.returnAs("delayed", `"Wait":{"Kind":"call","Name":"c","Queue":"kids","Children":[{"MessageBody":"x"}]}`)
 	a.finds("group=c17", "q order delayed", "kids x ready")
@@ -176,7 +177,7 @@ func TestErasureDeletesTheJobsOfAQueueTogether(t *testing.T) {
 func TestLargeErasureFreesNoFIFOJobBetweenPages(t *testing.T) {
 	t.Parallel()
 	a := newQueueAPI(t, `,"fifo":true`)
-	for i := range erasedPerPage + 1 {
+	for i := range job.ErasedPerPage + 1 {
 		a.sendBody("q", "x", fmt.Sprintf(`,"MessageGroupId":"c17","MessageDeduplicationId":"%d"`, i))
 	}
 	commands := 0
@@ -187,7 +188,7 @@ func TestLargeErasureFreesNoFIFOJobBetweenPages(t *testing.T) {
 			}
 		}
 	}})
-	if a.erases("", erasedPerPage+1, 0); commands != 2 {
+	if a.erases("", job.ErasedPerPage+1, 0); commands != 2 {
 		t.Errorf("the erasure has %d commands, want 2", commands)
 	}
 }
@@ -211,7 +212,7 @@ func TestErasureEndsAlthoughAProducerContinues(t *testing.T) {
 	send := func() { a.sendBody("q", "x", `,"MessageGroupId":"c17"`) }
 	a.use(meddlingNode{a.server.node.(*stateNode), send})
 	send()
-	a.erases("", erasurePages-1, 0, "q : New jobs of the group keep arriving")
+	a.erases("", job.ErasurePages-1, 0, "q : New jobs of the group keep arriving")
 }
 
 func TestErasureNeedsRights(t *testing.T) {

@@ -17,6 +17,7 @@ import (
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/api"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
@@ -162,7 +163,7 @@ func TestResponsesAreNotCached(t *testing.T) {
 	a := newStateAPI(t)
 	bodies := map[string]string{"/v1/auth/register": bobsCredentials, "/v1/auth/login": bobsCredentials, "/v1/auth/api-keys": `{"name":"ci"}`}
 	succeeded := 0
-	for _, rt := range routes() {
+	for _, rt := range routes(new(Server)) {
 		path := strings.NewReplacer(":name", "nobody", ":id", "1", ":prefix", "q").Replace(rt.path)
 		for _, credential := range []string{a.token, ""} {
 			a.as(credential, func() {
@@ -191,9 +192,9 @@ func TestResponsesAreNotCached(t *testing.T) {
 
 func TestPanicIsAnInternalError(t *testing.T) {
 	var log bytes.Buffer
-	table := []route{{http.MethodPost, "/boom", public, write, 200, func(*Server, context.Context, *request) (any, error) { panic("secret") }}}
-	a := newAPIWith(t, table)
-	a.server.logger = hclog.New(&hclog.LoggerOptions{Output: &log, Level: hclog.Error})
+	table := []route{{http.MethodPost, "/boom", public, write, 200, func(context.Context, *api.Request) (any, error) { panic("secret") }}}
+	a := newAPIWith(t, func(*Server) []route { return table })
+	setLogger(a.server, hclog.New(&hclog.LoggerOptions{Output: &log, Level: hclog.Error}))
 	r := a.expectError(a.do("POST", "/boom", ""), 500, auth.CodeInternal)
 	if r.text("outcome") != "unknown" || strings.Contains(r.body, "secret") {
 		t.Errorf("response %s", r.body)

@@ -10,13 +10,16 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/hashicorp/go-hclog"
+
 	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
+	"github.com/fastqueue/fastqueue/httpd/internal/quota"
 )
 
-// api is a server with a fake node and a user.
-type api struct {
+// testAPI is a server with a fake node and a user.
+type testAPI struct {
 	t      testing.TB
 	node   *fakeNode
 	server *Server
@@ -36,30 +39,44 @@ type testNode interface {
 }
 
 // serverFor returns a server that serves other machines, too.
-func serverFor(cfg Config, node testNode, table []route) *Server {
+func serverFor(cfg Config, node testNode, table func(*Server) []route) *Server {
 	cfg.PlainHTTP = cfg.Certificate == nil
 	cfg.Auth = auth.New(auth.Config{}, node)
 	return newServer(cfg, node, table)
 }
 
+// These functions replace a dependency in a server and in its handlers, but not in its streams.
+
+func setNode(s *Server, n Node) {
+	s.node, s.jobs.Node, s.queues.Node, s.cluster.Node = n, n, n, n
+	s.schedules.Clock, s.access.Clock = n, n
+}
+
+func setAuth(s *Server, a *auth.Authenticator) { s.auth, s.jobs.Auth, s.access.Auth = a, a, a }
+
+func setLogger(s *Server, l hclog.Logger) { s.logger, s.jobs.Logger, s.access.Logger = l, l, l }
+
+func setResponses(s *Server, b *quota.ResponseBudget) { s.responses, s.jobs.Responses = b, b }
+
 // use replaces the node of the server.
-func (a *api) use(node testNode) {
-	a.server.node, a.server.auth = node, auth.New(auth.Config{}, node)
+func (a *testAPI) use(node testNode) {
+	setNode(a.server, node)
+	setAuth(a.server, auth.New(auth.Config{}, node))
 	a.server.streams.Node, a.server.streams.Auth = node, a.server.auth
 }
 
 // newAPI returns a server with the user ada.
-func newAPI(t testing.TB) *api {
+func newAPI(t testing.TB) *testAPI {
 	t.Helper()
-	a := newAPIWith(t, routes())
+	a := newAPIWith(t, routes)
 	a.undocumented = false
 	return a
 }
 
-func newAPIWith(t testing.TB, table []route) *api {
+func newAPIWith(t testing.TB, table func(*Server) []route) *testAPI {
 	t.Helper()
 	n := newFakeNode()
-	a := &api{t: t, node: n, server: serverFor(Config{}, n, table), undocumented: true}
+	a := &testAPI{t: t, node: n, server: serverFor(Config{}, n, table), undocumented: true}
 	a.server.registration = RegistrationOpen
 	n.users[testUser] = &fsmpb.User{Id: n.id(), Name: testUser, Version: 1}
 	a.token = a.tokenFor(n.users[testUser])
@@ -74,7 +91,7 @@ func signingKeys(keys *fsmpb.Keys) []auth.Key {
 	return out
 }
 
-func (a *api) tokenFor(u *fsmpb.User) string {
+func (a *testAPI) tokenFor(u *fsmpb.User) string {
 	a.t.Helper()
 	keys := signingKeys(a.node.leader)
 	c := auth.Claims{Name: u.Name, User: u.Id, Version: u.Version, Generation: 1}
@@ -93,7 +110,7 @@ type reply struct {
 	fields map[string]any // if the body is a JSON object
 }
 
-func (a *api) do(method, path, body string) reply {
+func (a *testAPI) do(method, path, body string) reply {
 	a.t.Helper()
 	r := httptest.NewRequest(method, path, strings.NewReader(body))
 	if a.token != "" {
@@ -102,7 +119,7 @@ func (a *api) do(method, path, body string) reply {
 	return a.send(r)
 }
 
-func (a *api) send(r *http.Request) reply {
+func (a *testAPI) send(r *http.Request) reply {
 	a.t.Helper()
 	w := httptest.NewRecorder()
 	var sent bytes.Buffer
@@ -123,7 +140,7 @@ func (a *api) send(r *http.Request) reply {
 }
 
 // check compares a request and its response with the API document.
-func (a *api) check(x exchange) {
+func (a *testAPI) check(x exchange) {
 	a.t.Helper()
 	if a.undocumented {
 		return
@@ -138,7 +155,7 @@ func (a *api) check(x exchange) {
 }
 
 // must sends a request that has to succeed.
-func (a *api) must(method, path, body string) reply {
+func (a *testAPI) must(method, path, body string) reply {
 	a.t.Helper()
 	r := a.do(method, path, body)
 	if r.status >= 300 {
@@ -148,7 +165,7 @@ func (a *api) must(method, path, body string) reply {
 }
 
 // expect checks the status and the whole body of a response.
-func (a *api) expect(method, path, body string, status int, want string) {
+func (a *testAPI) expect(method, path, body string, status int, want string) {
 	a.t.Helper()
 	if r := a.do(method, path, body); r.status != status || r.body != want {
 		a.t.Errorf("%s %s %s:\n got %d %s\nwant %d %s", method, path, decode.Clip(body), r.status, r.body, status, want)
@@ -156,7 +173,7 @@ func (a *api) expect(method, path, body string, status int, want string) {
 }
 
 // expectError checks the status, the code and the format of an error.
-func (a *api) expectError(r reply, status int, code string) reply {
+func (a *testAPI) expectError(r reply, status int, code string) reply {
 	a.t.Helper()
 	if r.status != status || r.fields["code"] != code {
 		a.t.Errorf("got %d %s, want %d %s", r.status, r.body, status, code)

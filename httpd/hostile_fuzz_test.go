@@ -50,7 +50,7 @@ const cheapHash = "$argon2id$v=19$m=8,t=1,p=1$c2FsdHNhbHQ$a2V5a2V5a2V5a2V5a2V5a2
 // hostileAPI is a server that is replaced regularly, so that data of earlier requests does not add
 // up.
 type hostileAPI struct {
-	*api
+	*testAPI
 	used int
 }
 
@@ -75,12 +75,12 @@ func (h *hostileAPI) renew(t *testing.T) {
 		h.node.members = members()
 		return
 	}
-	if h.api != nil {
+	if h.testAPI != nil {
 		if err := h.server.node.(remoteNode).fsm.Close(); err != nil {
 			panic(err)
 		}
 	}
-	h.api = newStateAPI(t)
+	h.testAPI = newStateAPI(t)
 	h.node.members = members()
 	h.use(remoteNode{h.server.node.(*stateNode)})
 	h.must("POST", "/v1/queues", `{"name":"q","max_length":20,"visibility_timeout":1}`)
@@ -166,7 +166,7 @@ func checkDocumented(t *testing.T, r *http.Request, w *httptest.ResponseRecorder
 
 // writeRoutes returns the routes with a request body, with names in their paths.
 func writeRoutes() (targets [][2]string) {
-	for _, rt := range routes() {
+	for _, rt := range routes(new(Server)) {
 		if rt.kind == write {
 			targets = append(targets, [2]string{rt.method, strings.NewReplacer(":name", "q", ":id", "1", ":prefix", "q").Replace(rt.path)})
 		}

@@ -104,7 +104,7 @@ func TestInvalidHTTP(t *testing.T) {
 
 // leavesNothing checks that do leaves no goroutines and no memory behind, and that the server still
 // works.
-func leavesNothing(t *testing.T, a *api, do func()) {
+func leavesNothing(t *testing.T, a *testAPI, do func()) {
 	t.Helper()
 	heap := func() uint64 {
 		var m runtime.MemStats

@@ -15,7 +15,7 @@ import (
 const otherSend = `{"Action":"SendMessage","MessageBody":"y"}`
 
 // keyed sends a message request with idempotency keys.
-func (a *api) keyed(queue, body string, keys ...string) reply {
+func (a *testAPI) keyed(queue, body string, keys ...string) reply {
 	a.t.Helper()
 	r := httptest.NewRequest("POST", "/v1/queue/"+queue, strings.NewReader(body))
 	r.Header.Set("Authorization", "Bearer "+a.token)
@@ -26,7 +26,7 @@ func (a *api) keyed(queue, body string, keys ...string) reply {
 }
 
 // expectStored checks how many messages a queue holds.
-func (a *api) expectStored(queue string, want int) {
+func (a *testAPI) expectStored(queue string, want int) {
 	a.t.Helper()
 	r := a.must("GET", "/v1/queues/"+queue, "")
 	if got := r.fields["message_count"].(float64); int(got) != want {
@@ -35,7 +35,7 @@ func (a *api) expectStored(queue string, want int) {
 }
 
 // expectReplay checks that a response is the stored one of an earlier request.
-func (a *api) expectReplay(first, again reply) {
+func (a *testAPI) expectReplay(first, again reply) {
 	a.t.Helper()
 	if again.status != 200 || again.body != first.body || again.header.Get("Idempotent-Replayed") != "true" {
 		a.t.Errorf("again: %d %s, replayed %q; want 200 %s", again.status, again.body, again.header.Get("Idempotent-Replayed"), first.body)

@@ -14,7 +14,7 @@ func unique(body, ifExists string) string {
 	return fmt.Sprintf(`"MessageBody":%q,"MessageDeduplicationId":"k","IfExists":%q`, body, ifExists)
 }
 
-func (a *api) sendUnique(body, ifExists string) (id string) {
+func (a *testAPI) sendUnique(body, ifExists string) (id string) {
 	a.t.Helper()
 	return a.shows(a.action("q", "SendMessage", "%s", unique(body, ifExists)), `{"status":"sent"}`).text("MessageId")
 }
@@ -183,7 +183,7 @@ func TestFindJobs(t *testing.T) {
 	} {
 		a.rejectsWith(find(query), 400, fsm.CodeInvalid, detail)
 	}
-	if polls := usersOf(a.server.polls); polls != 0 {
+	if polls := usersOf(a.server.polls.Quota); polls != 0 {
 		t.Errorf("%d callers still have a poll", polls)
 	}
 }

@@ -120,7 +120,7 @@ func (i *testIssuer) wrongTokens(now time.Time) map[string]string {
 }
 
 // newIssuerAPI returns a node that trusts an issuer, and a function that returns the status of a token.
-func newIssuerAPI(t *testing.T, can string) (*api, *testIssuer, func(token string) int) {
+func newIssuerAPI(t *testing.T, can string) (*testAPI, *testIssuer, func(token string) int) {
 	a, issuer := newStateAPI(t), newTestIssuer(t)
 	a.must("PUT", "/v1/auth/issuers/company", issuer.trusting(can))
 	return a, issuer, func(token string) int {

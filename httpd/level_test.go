@@ -30,7 +30,7 @@ func (n upgradingNode) Propose(ctx context.Context, c *fsmpb.Command) (*fsmpb.Re
 	return n.stateNode.Propose(ctx, c)
 }
 
-func newUpgradingAPI(t *testing.T) *api {
+func newUpgradingAPI(t *testing.T) *testAPI {
 	t.Helper()
 	a := newStateAPIAt(t, Config{}, fsm.MinLevel)
 	a.use(upgradingNode{a.server.node.(*stateNode)})

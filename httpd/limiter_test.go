@@ -9,7 +9,7 @@ import (
 )
 
 // newLimiterAPI has the limiter api with these settings, and its members q and other.
-func newLimiterAPI(t *testing.T, settings string) *api {
+func newLimiterAPI(t *testing.T, settings string) *testAPI {
 	t.Helper()
 	a := newStateAPI(t)
 	a.must("POST", "/v1/queues", `{"name":"api","limiter":true`+settings+`}`)
@@ -139,7 +139,7 @@ func TestSQSClientsCannotUseALimiter(t *testing.T) {
 func TestLeavingALimiterWarns(t *testing.T) {
 	a := newLimiterAPI(t, "")
 	a.must("POST", "/v1/queues", `{"name":"next","limiter":true}`)
-	move := func(caller *api, queue, limiter, want string) {
+	move := func(caller *testAPI, queue, limiter, want string) {
 		t.Helper()
 		body := caller.must("PATCH", "/v1/queues/"+queue, `{"limited_by":"`+limiter+`"}`).body
 		if !strings.Contains(body, want) || strings.Contains(body, "warning") != (want != "") {

@@ -2,12 +2,9 @@ package httpd
 
 import (
 	"bytes"
-	"fmt"
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"github.com/hashicorp/go-hclog"
 
@@ -55,25 +52,4 @@ func TestLoginAtANewClusterIsNotAWrongPassword(t *testing.T) {
 	a.expectError(a.do("POST", "/v1/auth/login", bobsCredentials), 503, cluster.CodeNoLeader)
 	a.node.keysErr = nil
 	a.expectError(a.do("POST", "/v1/auth/login", bobsCredentials), 401, auth.CodeInvalidCredentials)
-}
-
-// The next message has the number of omitted ones.
-func TestLogOfWrongPasswordsIsLimited(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var log bytes.Buffer
-		s := &Server{logger: hclog.New(&hclog.LoggerOptions{Output: &log})}
-		r := &request{http: httptest.NewRequest("POST", "/v1/auth/login", nil)}
-		for range 1_000 {
-			s.logWrongPassword(r, "bob")
-		}
-		lines := strings.Count(log.String(), "user=bob")
-		if lines == 0 || lines > 100 {
-			t.Errorf("%d lines for 1,000 wrong passwords in a second", lines)
-		}
-		time.Sleep(time.Second)
-		s.logWrongPassword(r, "bob")
-		if want := fmt.Sprintf("omitted_messages=%d\n", 1_000-lines); !strings.HasSuffix(log.String(), want) {
-			t.Errorf("a second later, the log does not end with %q", want)
-		}
-	})
 }

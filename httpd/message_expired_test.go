@@ -38,7 +38,7 @@ func TestPlainConsumerGetsExpiredMessagesAtOnceAndTogether(t *testing.T) {
 // The same leases of a worker show that the queue has the protection.
 func TestJobsOfAWorkerBackOffAfterThreeExpiredLeases(t *testing.T) {
 	const batch = 10
-	c := &checkout{api: newQueueAPI(t, `,"visibility_timeout":30`), features: levelFeatures}
+	c := &checkout{testAPI: newQueueAPI(t, `,"visibility_timeout":30`), features: levelFeatures}
 	for range batch {
 		c.must("POST", "/v1/queue/q", testSend)
 	}

@@ -16,7 +16,7 @@ import (
 )
 
 // newNight returns a queue in which one message is dead, one leased, one delayed and one ready.
-func newNight(t *testing.T) (a *api, held string) {
+func newNight(t *testing.T) (a *testAPI, held string) {
 	t.Helper()
 	a = newStateAPI(t)
 	a.must("POST", "/v1/queues", `{"name":"q","max_attempts":1}`)

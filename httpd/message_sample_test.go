@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/fastqueue/fastqueue/httpd/internal/api/job"
 )
 
 // The job with the rare wait comes after more plain jobs than one request reads.
@@ -21,7 +23,7 @@ func TestSampleReadsEveryOpenJob(t *testing.T) {
 	_, receipt = a.startJob("q", "")
 	a.shows(a.saveStep(receipt, `"Name":"a","Value":"1"`), `{}`)
 	a.shows(a.action("q", "ReturnMessage", `"ReceiptHandle":%q,"Error":"no","Dead":true`, receipt), `{"State":"dead"}`)
-	for range 5 * samplePages {
+	for range 5 * job.SamplePages {
 		a.shows(a.action("q", "SendMessage", `"MessageBody":%q,"DelaySeconds":600`, strings.Repeat("x", 250_000)), `{}`)
 	}
 

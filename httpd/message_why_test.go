@@ -3,16 +3,14 @@ package httpd
 import (
 	"strings"
 	"testing"
-
-	"github.com/fastqueue/fastqueue/cluster"
 )
 
-func (a *api) sendTo(queue, fields string) (id string) {
+func (a *testAPI) sendTo(queue, fields string) (id string) {
 	a.t.Helper()
 	return a.shows(a.action(queue, "SendMessage", `"MessageBody":"x"%s`, fields), `{"status":"sent"}`).text("MessageId")
 }
 
-func (a *api) explain(id string) reply {
+func (a *testAPI) explain(id string) reply {
 	a.t.Helper()
 	return a.action("q", "PeekMessage", `"MessageId":%q,"Explain":true`, id)
 }
@@ -59,18 +57,5 @@ func TestWhyHidesTheJobsOfOthers(t *testing.T) {
 	})
 	if got := a.showsJob(a.explain(id), `"Why":{"MessageId":"`+head+`"}`); !strings.Contains(got.body, "delayed after the error") {
 		t.Errorf("an operator does not learn that the head fails: %s", got.body)
-	}
-}
-
-func TestBusiestNeighbour(t *testing.T) {
-	processes := []*cluster.Process{
-		{Queues: []cluster.ProcessQueue{{Name: "q", Running: 9}, {Name: "a", Running: 3}, {Name: "b", Running: 2}}},
-		{Queues: []cluster.ProcessQueue{{Name: "b", Running: 2}, {Name: "idle"}, {Name: "q"}}},
-	}
-	if name, count := busiestNeighbour(processes, "q"); name != "b" || count != 4 {
-		t.Errorf("got %d jobs of %q", count, name)
-	}
-	if name, count := busiestNeighbour(processes[1:], "b"); name != "" || count != 0 {
-		t.Errorf("got %d jobs of %q, although no other queue runs any", count, name)
 	}
 }

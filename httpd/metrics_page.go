@@ -15,6 +15,8 @@ import (
 
 	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/api"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/metrics"
 )
@@ -28,9 +30,11 @@ func NewMetrics(registry *prometheus.Registry) *Metrics { return &Metrics{metric
 // maxGlobBytes limits ?queue. No queue name is longer.
 const maxGlobBytes = fsm.MaxQueueNameBytes
 
+var metricsRight = &fsmpb.Right{Verb: fsmpb.Verb_LOOK, Pattern: fsm.AnyQueue}
+
 // showMetrics returns all metrics in the text format of Prometheus, or with ?queue=GLOB only those
 // of matching queues. It works without a leader.
-func (s *Server) showMetrics(ctx context.Context, r *request) (any, error) {
+func (s *Server) showMetrics(ctx context.Context, r *api.Request) (any, error) {
 	if err := s.mayReadMetrics(ctx, r); err != nil {
 		return nil, err
 	}
@@ -43,7 +47,7 @@ func (s *Server) showMetrics(ctx context.Context, r *request) (any, error) {
 		return nil, err
 	}
 	defer place.Release()
-	end, ok := s.scraping.Turn(ctx, r.caller.ID) // one at a time, because there can be 100,000 queues
+	end, ok := s.scraping.Turn(ctx, r.Caller.ID) // one at a time, because there can be 100,000 queues
 	if !ok {
 		return nil, &fsm.Error{Code: auth.CodeBusy, Detail: "The metrics are being read by others at the moment. Read them less often."}
 	}
@@ -55,21 +59,21 @@ func (s *Server) showMetrics(ctx context.Context, r *request) (any, error) {
 	if err != nil {
 		return nil, fmt.Errorf("gather metrics: %w", err)
 	}
-	return encodeMetrics(families, acceptsGzip(r.http.Header))
+	return encodeMetrics(families, acceptsGzip(r.HTTP.Header))
 }
 
 // mayReadMetrics returns an error unless the request comes from this machine or its caller may look at
 // all queues.
-func (s *Server) mayReadMetrics(ctx context.Context, r *request) error {
-	if s.metricsOpen || auth.IsLocal(r.http) {
+func (s *Server) mayReadMetrics(ctx context.Context, r *api.Request) error {
+	if s.metricsOpen || auth.IsLocal(r.HTTP) {
 		return nil
 	}
-	return r.identified(s.auth.IdentifyWithoutLeader(ctx, r.http, metricsRight))
+	return r.Identified(s.auth.IdentifyWithoutLeader(ctx, r.HTTP, metricsRight))
 }
 
 // gathererFor returns the metrics that the request asks for.
-func (s *Server) gathererFor(r *request) (prometheus.Gatherer, error) {
-	query := r.http.URL.Query()
+func (s *Server) gathererFor(r *api.Request) (prometheus.Gatherer, error) {
+	query := r.HTTP.URL.Query()
 	if !query.Has("queue") {
 		return s.metrics.Registry, nil
 	}

@@ -18,10 +18,11 @@ import (
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/api"
 )
 
 // scrape requests the metrics from one address at another one.
-func (a *api) scrape(query, from, to string, header ...string) *httptest.ResponseRecorder {
+func (a *testAPI) scrape(query, from, to string, header ...string) *httptest.ResponseRecorder {
 	a.t.Helper()
 	r := httptest.NewRequest("GET", "/metrics"+query, nil)
 	r.RemoteAddr, r.Host = from, to
@@ -197,11 +198,11 @@ func TestMetricsAreReadOneAtATime(t *testing.T) {
 	}
 	r := httptest.NewRequest("GET", "/metrics", nil)
 	a.server.metricsOpen = true
-	if _, err := a.server.showMetrics(ctx, &request{http: r, ctx: ctx}); !fsm.HasCode(err, auth.CodeBusy) {
+	if _, err := a.server.showMetrics(ctx, &api.Request{HTTP: r, Ctx: ctx}); !fsm.HasCode(err, auth.CodeBusy) {
 		t.Errorf("a second reader gets %v", err)
 	}
 	end()
-	if _, err := a.server.showMetrics(t.Context(), &request{http: r, ctx: ctx}); err != nil {
+	if _, err := a.server.showMetrics(t.Context(), &api.Request{HTTP: r, Ctx: ctx}); err != nil {
 		t.Errorf("the next reader gets %v", err)
 	}
 }

@@ -16,12 +16,13 @@ import (
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/api"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
 
 // shown returns all metrics by name and labels.
-func (a *api) shown() map[string]float64 {
+func (a *testAPI) shown() map[string]float64 {
 	a.t.Helper()
 	families, err := a.server.metrics.Registry.Gather()
 	if err != nil {
@@ -48,7 +49,7 @@ func (a *api) shown() map[string]float64 {
 
 // moved checks how much do changes each metric whose name starts with family. Metrics that are not
 // in want must not change.
-func (a *api) moved(family string, want map[string]float64, do func()) {
+func (a *testAPI) moved(family string, want map[string]float64, do func()) {
 	a.t.Helper()
 	before := a.shown()
 	do()
@@ -221,7 +222,7 @@ func (s oneSecret) Use(secret string) bool { return string(s) == secret }
 
 func TestMetricsOfAPIKeysAndLocalSecrets(t *testing.T) {
 	a := newStateAPI(t)
-	a.server.auth = auth.New(auth.Config{LocalSecret: oneSecret("s3cret")}, a.server.node.(testNode))
+	setAuth(a.server, auth.New(auth.Config{LocalSecret: oneSecret("s3cret")}, a.server.node.(testNode)))
 	key := a.must("POST", "/v1/auth/api-keys", `{"can":["manage *"],"name":"k"}`).text("key")
 	a.moved("auth_", map[string]float64{attempts(auth.ByAPIKey, "ok"): 1, attempts(auth.ByAPIKey, "failed"): 2}, func() {
 		a.moved("tokens_", map[string]float64{rejectedToken("api_key"): 2}, func() {
@@ -261,7 +262,7 @@ func TestMetricsOfRejectedRequests(t *testing.T) {
 		a.expectError(a.do("POST", "/v1/queue/q", strings.Repeat(" ", wire.MaxBodyBytes+1)), 413, apierror.CodeBodyTooLarge)
 	})
 	a.moved("http_rejected", map[string]float64{`http_rejected_total{reason="busy"}`: 1}, func() {
-		a.server.countResponse(&request{}, &fsm.Error{Code: auth.CodeBusy}, response{status: 429})
+		a.server.countResponse(&api.Request{}, &fsm.Error{Code: auth.CodeBusy}, response{status: 429})
 	})
 	a.moved("http_rejected", nil, func() { a.do("POST", "/v1/queue/q", `{"Action":"Brew"}`) })
 }
@@ -312,15 +313,15 @@ func TestMetricNamesFollowTheRules(t *testing.T) {
 
 // BenchmarkMetricsOfASend measures the metrics of one send.
 func BenchmarkMetricsOfASend(b *testing.B) {
-	s := serverFor(Config{}, newFakeNode(), routes())
+	s := serverFor(Config{}, newFakeNode(), routes)
 	measure := s.metrics.OfRoute(messagePath, s.actionsOf(&route{path: messagePath}))
-	r := &request{caller: auth.Caller{Method: auth.ByToken}, action: "SendMessage"}
+	r := &api.Request{Caller: auth.Caller{Method: auth.ByToken}, Action: "SendMessage"}
 	a := response{status: http.StatusOK, value: wire.SentMessage{}}
 	b.ReportAllocs()
 	for b.Loop() {
 		s.metrics.InFlight.Inc()
 		s.metrics.Sent.Add(1)
-		measure.Observe(http.MethodPost, r.action, a.status, time.Millisecond)
+		measure.Observe(http.MethodPost, r.Action, a.status, time.Millisecond)
 		s.countResponse(r, nil, a)
 		s.metrics.InFlight.Dec()
 	}

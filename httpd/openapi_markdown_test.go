@@ -110,7 +110,7 @@ func examplesOfTheDocument(t *testing.T) string {
 		}
 		all = append(all, media.Example, media.Examples)
 		if media.Examples["SendMessage"] != nil {
-			for _, act := range actions() {
+			for _, act := range actions(new(Server)) {
 				if media.Examples[act.name] == nil {
 					t.Errorf("%s has no example of %s", name, act.name)
 				}
@@ -147,7 +147,7 @@ func TestDocumentExplainsEveryOperation(t *testing.T) {
 			}
 		}
 	}
-	for _, act := range actions() {
+	for _, act := range actions(new(Server)) {
 		if !mentions(c.doc.Paths.Value(metrics.PatternOf(messagePath)).Post.Description, act.name) {
 			t.Errorf("openapi.yaml does not explain the action %s", act.name)
 		}

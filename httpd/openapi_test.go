@@ -13,6 +13,7 @@ import (
 
 	"github.com/getkin/kin-openapi/openapi3"
 
+	"github.com/fastqueue/fastqueue/httpd/internal/api"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/metrics"
 )
@@ -58,7 +59,7 @@ func TestEveryRouteIsDocumented(t *testing.T) {
 	for _, item := range c.doc.Paths.Map() {
 		documented += len(item.Operations())
 	}
-	for _, rt := range routes() {
+	for _, rt := range routes(new(Server)) {
 		if rt.path == "/docs/:file" {
 			continue
 		}
@@ -70,15 +71,15 @@ func TestEveryRouteIsDocumented(t *testing.T) {
 			t.Errorf("%s %s: operation %q, summary %q", rt.method, rt.path, op.OperationID, op.Summary)
 		}
 	}
-	if documented != len(routes()) {
-		t.Errorf("%d operations of %d routes", documented, len(routes()))
+	if documented != len(routes(new(Server))) {
+		t.Errorf("%d operations of %d routes", documented, len(routes(new(Server))))
 	}
 	op, _, _ := c.find(http.MethodPost, "/v1/queue/q")
 	documentedActions, err := actionsOf(op)
-	if err != nil || len(documentedActions) != len(actions()) {
-		t.Errorf("%d actions of %d: %v", len(documentedActions), len(actions()), err)
+	if err != nil || len(documentedActions) != len(actions(new(Server))) {
+		t.Errorf("%d actions of %d: %v", len(documentedActions), len(actions(new(Server))), err)
 	}
-	for _, act := range actions() {
+	for _, act := range actions(new(Server)) {
 		if known := documentedActions[act.name]; known == nil || c.doc.Components.Schemas[act.name] == nil {
 			t.Errorf("%s is not documented", act.name)
 		}
@@ -161,13 +162,16 @@ func actionExchange(request, response string) exchange {
 
 // TestHarnessChecks: if a handler returns an undocumented field, the test that calls it fails.
 func TestHarnessChecks(t *testing.T) {
-	table := routes()
-	at := slices.IndexFunc(table, func(rt route) bool { return rt.path == "/livez" })
-	table[at].handler = func(*Server, context.Context, *request) (any, error) {
-		return map[string]string{"status": "alive", "color": "red"}, nil
+	withColor := func(s *Server) []route {
+		table := routes(s)
+		at := slices.IndexFunc(table, func(rt route) bool { return rt.path == "/livez" })
+		table[at].handler = func(context.Context, *api.Request) (any, error) {
+			return map[string]string{"status": "alive", "color": "red"}, nil
+		}
+		return table
 	}
 	failed := &failing{TB: t}
-	a := newAPIWith(t, table)
+	a := newAPIWith(t, withColor)
 	a.t, a.undocumented = failed, false
 	a.do("GET", "/livez", "")
 	if !failed.failed {
@@ -207,7 +211,7 @@ func TestStrictRequestsAreDocumentedAsStrict(t *testing.T) {
 func TestParametersAreThoseOfTheHandlers(t *testing.T) {
 	a := newStateAPI(t)
 	c := documentOf(t)
-	for _, rt := range routes() {
+	for _, rt := range routes(new(Server)) {
 		op, _, _ := c.find(rt.method, metrics.PatternOf(rt.path))
 		if op == nil || rt.path == "/metrics" { // which ignores other parameters
 			continue

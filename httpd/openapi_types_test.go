@@ -8,6 +8,12 @@ import (
 
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/api"
+	"github.com/fastqueue/fastqueue/httpd/internal/api/access"
+	clusterapi "github.com/fastqueue/fastqueue/httpd/internal/api/cluster"
+	"github.com/fastqueue/fastqueue/httpd/internal/api/job"
+	"github.com/fastqueue/fastqueue/httpd/internal/api/queue"
+	"github.com/fastqueue/fastqueue/httpd/internal/api/schedule"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 	"github.com/fastqueue/fastqueue/httpd/internal/wire"
@@ -16,60 +22,60 @@ import (
 
 // requestTypes are the Go types of the documented requests, by schema.
 var requestTypes = map[string]any{
-	"NewUser": newUser{}, "Credentials": credentials{}, "PasswordChange": passwordChange{}, "PasswordReset": passwordReset{},
-	"RefreshToken": refreshRequest{}, "Logout": logoutRequest{}, "UserChange": userChange{}, "NewAPIKey": newAPIKey{}, "APIKeyChange": apiKeyChange{},
-	"NewQueue": new(newQueue).object().target(), "QueueChange": new(queueChange).object().target(), "SendMessage": wire.NewMessage{}, "TypedAttribute": wire.TypedAttribute{},
+	"NewUser": access.NewUser{}, "Credentials": access.Credentials{}, "PasswordChange": access.PasswordChange{}, "PasswordReset": access.PasswordReset{},
+	"RefreshToken": access.RefreshRequest{}, "Logout": access.LogoutRequest{}, "UserChange": access.UserChange{}, "NewAPIKey": access.NewAPIKey{}, "APIKeyChange": access.APIKeyChange{},
+	"NewQueue": new(queue.NewQueue).Object().Target(), "QueueChange": new(queue.Change).Object().Target(), "SendMessage": wire.NewMessage{}, "TypedAttribute": wire.TypedAttribute{},
 	"ReceiveMessage": wire.ReceiveRequest{}, "DeleteMessage": wire.Deletion{}, "ChangeMessageVisibility": wire.VisibilityRequest{},
 	"SendMessageBatch": wire.SendBatch{}, "SendEntry": wire.SendEntry{}, "DeleteMessageBatch": wire.DeleteBatch{}, "DeleteEntry": wire.DeleteEntry{},
-	"ChangeMessageVisibilityBatch": wire.BatchOf[wire.VisibilityEntry]{}, "VisibilityEntry": wire.VisibilityEntry{}, "NewLeader": newLeader{}, "NewJoinToken": newJoinToken{},
-	"ClockAdvance": clockAdvance{}, "Erasure": erasureRequest{}, "NewCustomerSchedule": newCustomerSchedule{},
-	"TaskChange": taskChange{}, "PeekMessage": wire.PeekRequest{}, "SampleMessages": sampleRequest{}, "MessageFilter": wire.MessageFilter{},
-	"NewSchedule": newSchedule{}, "ScheduleChange": scheduleFields{}, "ScheduledMessage": wire.MessageFields{}, "FollowUp": wire.FollowUp{},
-	"ReturnMessage": wire.ReturnRequest{}, "ReturnMessageBatch": wire.BatchOf[wire.ReturnEntry]{}, "ReturnEntry": wire.ReturnEntry{}, "NewSet": newSet{},
-	"NewIssuer": newIssuer{}, "SavedStep": wire.SavedStep{}, "Wait": wire.JobWait{}, "Child": wire.SendFields{}, "SignalMessage": wire.SignalRequest{},
-	"NewTry": wire.NewTry{}, "StopMessage": wire.StopRequest{}, "Restart": wire.Restart{}, "Claim": wire.Claim{}, "QuotaChange": quotaChange{},
+	"ChangeMessageVisibilityBatch": wire.BatchOf[wire.VisibilityEntry]{}, "VisibilityEntry": wire.VisibilityEntry{}, "NewLeader": clusterapi.NewLeader{}, "NewJoinToken": clusterapi.NewJoinToken{},
+	"ClockAdvance": clusterapi.ClockAdvance{}, "Erasure": job.ErasureRequest{}, "NewCustomerSchedule": schedule.NewCustomerSchedule{},
+	"TaskChange": job.TaskChange{}, "PeekMessage": wire.PeekRequest{}, "SampleMessages": job.SampleRequest{}, "MessageFilter": wire.MessageFilter{},
+	"NewSchedule": schedule.NewSchedule{}, "ScheduleChange": schedule.Fields{}, "ScheduledMessage": wire.MessageFields{}, "FollowUp": wire.FollowUp{},
+	"ReturnMessage": wire.ReturnRequest{}, "ReturnMessageBatch": wire.BatchOf[wire.ReturnEntry]{}, "ReturnEntry": wire.ReturnEntry{}, "NewSet": job.NewSet{},
+	"NewIssuer": access.NewIssuer{}, "SavedStep": wire.SavedStep{}, "Wait": wire.JobWait{}, "Child": wire.SendFields{}, "SignalMessage": wire.SignalRequest{},
+	"NewTry": wire.NewTry{}, "StopMessage": wire.StopRequest{}, "Restart": wire.Restart{}, "Claim": wire.Claim{}, "QuotaChange": queue.QuotaChange{},
 	"PauseRequest": wire.PauseRequest{}, "Output": wire.Output{}, "Declarations": plan.Declarations{},
-	"DeclaredQueue": object{{"name", ""}, {"app", ""}, {"defaults", ""}, {"if_exists", ""}}.target(), // the other fields are those of NewQueue
+	"DeclaredQueue": queue.Object{{Name: "name", Value: ""}, {Name: "app", Value: ""}, {Name: "defaults", Value: ""}, {Name: "if_exists", Value: ""}}.Target(), // the other fields are those of NewQueue
 }
 
 // responseTypes are the Go types of the documented responses, by schema.
 var responseTypes = map[string]any{
-	"Error": apierror.Body{}, "Confirmation": statement{}, "Username": named{}, "Tokens": tokenPair{}, "Users": userList{}, "User": userView{},
-	"UserRights": rightsOf{}, "Caller": callerView{}, "CreatedAPIKey": createdAPIKey{}, "APIKeys": apiKeyList{}, "APIKey": apiKeyView{}, "Queues": queueList{},
-	"Queue": queueView{}, "QueueDetails": detailsType(), "SentMessage": wire.SentMessage{}, "ReceivedMessages": wire.ReceivedMessages{},
+	"Error": apierror.Body{}, "Confirmation": api.Statement{}, "Username": access.NamedUser{}, "Tokens": access.TokenPair{}, "Users": access.UserList{}, "User": access.UserView{},
+	"UserRights": access.UserRights{}, "Caller": access.CallerView{}, "CreatedAPIKey": access.CreatedAPIKey{}, "APIKeys": access.APIKeyList{}, "APIKey": access.APIKeyView{}, "Queues": queue.List{},
+	"Queue": queue.View{}, "QueueDetails": detailsType(), "SentMessage": wire.SentMessage{}, "ReceivedMessages": wire.ReceivedMessages{},
 	"Message": wire.ReceivedMessage{}, "DeleteResult": wire.DeleteOutcome{}, "BatchResult": wire.BatchResponse{}, "BatchSuccess": wire.BatchSuccess{},
 	"BatchFailure": wire.BatchFailure{}, "Cluster": cluster.View{}, "Member": cluster.MemberView{}, "StateHash": cluster.StateHash{},
-	"Leader": currentLeader{}, "ResumedCluster": resumedCluster{}, "AdvancedClock": advancedClock{}, "CreatedJoinToken": createdJoinToken{}, "JoinTokens": joinTokenList{}, "JoinToken": joinTokenView{},
-	"AuditRecords": auditList{}, "AuditRecord": auditView{}, "Liveness": liveness{}, "Readiness": readiness{}, "ReturnedMessage": wire.ReturnedMessage{},
-	"CustomerSchedule": customerScheduleView{}, "CustomerSchedules": customerScheduleList{}, "DeletedSchedule": deletedSchedule{},
-	"Schedules": scheduleList{}, "Schedule": scheduleView{}, "DeletedMessage": deletedMessage{}, "Sets": setList{}, "Set": setView{},
-	"Workers": workerList{}, "Worker": workerView{}, "MissingNode": cluster.MissingNode{},
-	"Callers": callerUsageList{}, "CallerUsage": callerUsageView{}, "CountedJobs": wire.CountedJobs{}, "Erased": erased{}, "NotErased": notErased{},
-	"WorkerProcesses": processList{}, "WorkerProcess": processView{}, "WorkerQueue": cluster.ProcessQueue{}, "FoundJobs": foundJobs{},
-	"Issuers": issuerList{}, "Issuer": issuerView{}, "IssuerRule": issuerRule{}, "Quotas": quotaList{}, "Quota": quotaView{},
-	"StartedTask": startedTask{}, "History": sampleList{}, "Sample": sampleView{}, "Release": releaseView{},
-	"Groups": groupList{}, "Group": groupView{}, "Tasks": taskList{}, "Task": taskView{}, "SampledMessages": sampledMessages{}, "PeekedMessages": wire.PeekResponse{}, "PeekedMessage": wire.PeekedMessage{}, "Failure": wire.Failure{},
-	"Step": wire.StepView{}, "Waiting": wire.WaitingView{}, "Parent": wire.ParentView{}, "SignalledMessage": signalledMessage{},
+	"Leader": clusterapi.CurrentLeader{}, "ResumedCluster": clusterapi.ResumedCluster{}, "AdvancedClock": clusterapi.AdvancedClock{}, "CreatedJoinToken": clusterapi.CreatedJoinToken{}, "JoinTokens": clusterapi.JoinTokenList{}, "JoinToken": clusterapi.JoinTokenView{},
+	"AuditRecords": access.AuditList{}, "AuditRecord": access.AuditView{}, "Liveness": clusterapi.Liveness{}, "Readiness": clusterapi.Readiness{}, "ReturnedMessage": wire.ReturnedMessage{},
+	"CustomerSchedule": schedule.CustomerScheduleView{}, "CustomerSchedules": schedule.CustomerScheduleList{}, "DeletedSchedule": schedule.DeletedSchedule{},
+	"Schedules": schedule.List{}, "Schedule": schedule.View{}, "DeletedMessage": job.DeletedMessage{}, "Sets": job.SetList{}, "Set": job.SetView{},
+	"Workers": queue.WorkerList{}, "Worker": queue.WorkerView{}, "MissingNode": cluster.MissingNode{},
+	"Callers": clusterapi.CallerUsageList{}, "CallerUsage": clusterapi.CallerUsageView{}, "CountedJobs": wire.CountedJobs{}, "Erased": job.Erased{}, "NotErased": job.NotErased{},
+	"WorkerProcesses": queue.ProcessList{}, "WorkerProcess": queue.ProcessView{}, "WorkerQueue": cluster.ProcessQueue{}, "FoundJobs": job.FoundJobs{},
+	"Issuers": access.IssuerList{}, "Issuer": access.IssuerView{}, "IssuerRule": access.IssuerRule{}, "Quotas": queue.QuotaList{}, "Quota": queue.QuotaView{},
+	"StartedTask": job.StartedTask{}, "History": queue.SampleList{}, "Sample": queue.SampleView{}, "Release": queue.ReleaseView{},
+	"Groups": queue.GroupList{}, "Group": queue.GroupView{}, "Tasks": job.TaskList{}, "Task": job.TaskView{}, "SampledMessages": job.SampledMessages{}, "PeekedMessages": wire.PeekResponse{}, "PeekedMessage": wire.PeekedMessage{}, "Failure": wire.Failure{},
+	"Step": wire.StepView{}, "Waiting": wire.WaitingView{}, "Parent": wire.ParentView{}, "SignalledMessage": job.SignalledMessage{},
 	"Try": wire.TryView{}, "JobWarning": wire.Warning{}, "Stop": wire.StopView{}, "Rollback": wire.RollbackView{},
 	"JobPause": wire.JobPause{}, "Compensated": wire.CompensatedView{}, "Why": wire.Why{},
 	"PeekedOutput": wire.OutputResponse{}, "JobOutput": wire.JobOutput{}, "OutputChunk": wire.OutputChunk{},
-	"LimiterState": limiterView{}, "LimiterMember": limiterMemberView{}, "Deployment": deploymentView{},
+	"LimiterState": queue.LimiterView{}, "LimiterMember": queue.LimiterMemberView{}, "Deployment": queue.DeploymentView{},
 }
 
-// detailsType returns a struct with the fields of queueDetails. Those that not every queue has are optional.
+// detailsType returns a struct with the fields of Details. Those that not every queue has are optional.
 func detailsType() any {
-	always := queueDetails{info: &fsmpb.QueueInfo{}}.object()
-	all := queueDetails{info: &fsmpb.QueueInfo{NeededBy: &fsmpb.QueueNeeds{}, LongPolls: new(uint32), PendingNotices: 1, BlockedBy: &fsmpb.Blocker{},
+	always := queue.Details{Info: &fsmpb.QueueInfo{}}.Object()
+	all := queue.Details{Info: &fsmpb.QueueInfo{NeededBy: &fsmpb.QueueNeeds{}, LongPolls: new(uint32), PendingNotices: 1, BlockedBy: &fsmpb.Blocker{},
 		Pause: &fsmpb.JobPause{}, PausedGroups: 1, Hung: &fsmpb.HungJobs{}, FailingSinceMs: 1, Topics: &fsmpb.QueueTopics{}, Limiter: &fsmpb.LimiterInfo{},
-		SelfRegistered: true, Untrusted: true, Keyless: true}}.object()
-	all = slices.DeleteFunc(all, func(m member) bool { return m.name == "missed" }) // a topic has it, too
-	all = append(all, viewOfTopics(&fsmpb.QueueInfo{Settings: &fsmpb.QueueSettings{Topic: 1}, Subscribers: []*fsmpb.Subscriber{{}}})...)
+		SelfRegistered: true, Untrusted: true, Keyless: true}}.Object()
+	all = slices.DeleteFunc(all, func(m queue.Member) bool { return m.Name == "missed" }) // a topic has it, too
+	all = append(all, queue.ViewOfTopics(&fsmpb.QueueInfo{Settings: &fsmpb.QueueSettings{Topic: 1}, Subscribers: []*fsmpb.Subscriber{{}}})...)
 	for i := range all {
-		if !slices.ContainsFunc(always, func(m member) bool { return m.name == all[i].name }) {
-			all[i].name += ",omitempty"
+		if !slices.ContainsFunc(always, func(m queue.Member) bool { return m.Name == all[i].Name }) {
+			all[i].Name += ",omitempty"
 		}
 	}
-	return all.target()
+	return all.Target()
 }
 
 // TestFieldsAreDocumented compares the fields of the Go types with openapi.yaml, also those that no

@@ -10,13 +10,13 @@ import (
 )
 
 // writeOutput renews a lease with output.
-func (a *api) writeOutput(queue, receipt string, offset int, text string) reply {
+func (a *testAPI) writeOutput(queue, receipt string, offset int, text string) reply {
 	a.t.Helper()
 	return a.action(queue, "ChangeMessageVisibility", `"ReceiptHandle":%q,"VisibilityTimeout":600,"Output":{"Offset":%d,"Text":%s}`,
 		receipt, offset, wire.Encoded(text))
 }
 
-func (a *api) readOutput(queue, id string, after int) reply {
+func (a *testAPI) readOutput(queue, id string, after int) reply {
 	a.t.Helper()
 	return a.action(queue, "PeekMessage", `"MessageId":%q,"OutputAfter":%d`, id, after)
 }

@@ -90,7 +90,7 @@ func (r *rig) longPollsInAPause() {
 		receipt = handle(r.t, r.act(poll))
 
 		pause(scope, 600)
-		response, consumer := make(chan reply, 1), *r.api
+		response, consumer := make(chan reply, 1), *r.testAPI
 		go func() { response <- consumer.do("POST", "/v1/queue/"+r.queue, poll) }()
 		r.until("the long poll waits", func() bool { return r.queueGauges()["long_polls"] == 1 })
 		r.must("PATCH", "/v1/queues/"+r.queue, `{"lift_pauses":true}`)

@@ -21,7 +21,7 @@ func pauseOf(scope string, seconds int) string {
 // pauseCarrier is a request that can have a pause.
 type pauseCarrier struct{ action, fields string }
 
-func (c pauseCarrier) send(a *api, receipt, pause string) reply {
+func (c pauseCarrier) send(a *testAPI, receipt, pause string) reply {
 	fields := fmt.Sprintf(`"ReceiptHandle":%q,%s,%s`, receipt, c.fields, pause)
 	if strings.HasSuffix(c.action, "Batch") {
 		fields = `"Entries":[{"Id":"1",` + fields + `}]`
@@ -42,13 +42,13 @@ func eachPauseCarrier(t *testing.T, test func(*testing.T, pauseCarrier)) {
 	}
 }
 
-func (a *api) expectNoPause() {
+func (a *testAPI) expectNoPause() {
 	a.t.Helper()
 	a.shows(a.do("GET", "/v1/queues/q", ""), `{"pause":null,"paused_groups":null}`)
 }
 
 // expectCode looks for an error or a warning, also in the items of a batch.
-func (a *api) expectCode(r reply, code string) {
+func (a *testAPI) expectCode(r reply, code string) {
 	a.t.Helper()
 	if !strings.Contains(r.body, `"`+code+`"`) {
 		a.t.Errorf("%s lacks the code %s", r.body, code)

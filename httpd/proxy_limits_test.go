@@ -25,7 +25,7 @@ func TestProxyAllowsMoreThanOneCallerCanHold(t *testing.T) {
 	const nodes, proxyOwnFiles = 3, 1_000
 	s := newAPI(t).server
 	connections := deployedNumber(t, "haproxy.cfg", `(?m)^ +maxconn (\d+)`)
-	if held := nodes * s.connections.MaxPerUser(); connections <= held {
+	if held := nodes * s.polls.Connections.MaxPerUser(); connections <= held {
 		t.Errorf("HAProxy allows %d connections, and one caller can hold %d", connections, held)
 	}
 	streams := deployedNumber(t, "haproxy.cfg", `be_conn gt (\d+)`)

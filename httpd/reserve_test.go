@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/cluster"
+	"github.com/fastqueue/fastqueue/httpd/internal/api"
 	"github.com/fastqueue/fastqueue/httpd/internal/quota"
 )
 
@@ -24,8 +25,8 @@ func fillByOthers(quotas ...*quota.Quota) {
 
 func TestAdminsAndMetricsHaveABoundedReserve(t *testing.T) {
 	for name, fill := range map[string]func(*Server){
-		"polls":       func(s *Server) { fillByOthers(s.polls) },
-		"connections": func(s *Server) { fillByOthers(s.polls, s.connections) },
+		"polls":       func(s *Server) { fillByOthers(s.polls.Quota) },
+		"connections": func(s *Server) { fillByOthers(s.polls.Quota, s.polls.Connections) },
 		"memory":      func(s *Server) { fillByOthers(s.responses.Small, s.responses.Large) },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -37,7 +38,7 @@ func TestAdminsAndMetricsHaveABoundedReserve(t *testing.T) {
 			bob, reserve := a.user("bob"), a.server.reserve
 			fill(a.server)
 			a.must("GET", list, "")
-			a.must("GET", metricsPath, "")
+			a.must("GET", api.MetricsPath, "")
 			a.as(bob, func() { a.expectError(a.do("GET", list, ""), 503, cluster.CodeOverloaded) })
 			if used := usedOf(reserve.reads) + usedOf(reserve.responses); used != 0 {
 				t.Errorf("%d of the reserve are still held", used)
@@ -57,7 +58,7 @@ func TestOperatorsNeedNoFreeConnection(t *testing.T) {
 	}
 	go func() { ended <- a.overTheWire(`{"Action":"ReceiveMessage"}`) }()
 	<-entered
-	for _, path := range []string{metricsPath, "/v1/cluster", "/v1/auth/api-keys"} {
+	for _, path := range []string{api.MetricsPath, "/v1/cluster", "/v1/auth/api-keys"} {
 		status, text := a.sendAll("GET "+path+" HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer "+a.token, "")
 		if status != http.StatusOK {
 			t.Errorf("%s: %d %s", path, status, text)
@@ -85,7 +86,7 @@ func TestOperatorsLeaveSpareConnections(t *testing.T) {
 func TestStreamsAndPollsShareConnections(t *testing.T) {
 	runOnRealNode(t, []rigTest{{"one leaks polls and another streams", func(r *rig) {
 		r.serve(Config{Limits: Limits{Connections: 64}})
-		connections := r.server.connections
+		connections := r.server.polls.Connections
 		id, _ := r.startJob(r.queue, kept)
 		wait := fmt.Sprintf(`{"Action":"PeekMessage","WaitTimeSeconds":20,"MessageId":%q}`, id)
 		ctx, cancel := context.WithCancel(r.t.Context())

@@ -13,11 +13,17 @@ import (
 	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/httpd/console"
+	"github.com/fastqueue/fastqueue/httpd/internal/api"
+	clusterapi "github.com/fastqueue/fastqueue/httpd/internal/api/cluster"
+	"github.com/fastqueue/fastqueue/httpd/internal/api/job"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/stream"
 	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 	"github.com/fastqueue/fastqueue/httpd/sqs"
 )
+
+// ignoredHeader names the fields of a request that had no effect, as a JSON array in ASCII.
+const ignoredHeader = "Ignored-Fields"
 
 // page is a response that is not JSON.
 type page struct {
@@ -45,11 +51,11 @@ func responseTo(value any, err error, rt *route, requestID string) response {
 		status, retryAfter, body := apierror.Response(err, requestID, rt.kind == write)
 		return response{status: status, retryAfter: retryAfter, value: body}
 	}
-	if r, ok := value.(readiness); ok && !r.ready() {
+	if r, ok := value.(clusterapi.Readiness); ok && !r.Ready() {
 		return response{status: http.StatusServiceUnavailable, value: value}
 	}
-	if list, ok := value.(listResponse); ok {
-		return response{status: rt.success, value: list.value, next: list.next}
+	if list, ok := value.(api.ListResponse); ok {
+		return response{status: rt.success, value: list.Value, next: list.Next}
 	}
 	if rt.success == http.StatusNoContent {
 		value = nil
@@ -59,16 +65,16 @@ func responseTo(value any, err error, rt *route, requestID string) response {
 
 // reply writes the response for the results of a handler. It returns the error of the handler, or
 // the one that replaced its response.
-func (s *Server) reply(w http.ResponseWriter, rt *route, r *request, value any, err error) (response, error) {
-	defer r.held.Release()
-	if d, ok := value.(download); ok {
-		if err := d.send(w, r.http.Method == http.MethodHead, s.limits.Download); err != nil {
-			s.logger.Warn("download ended early", "request_id", r.id, "error", err)
+func (s *Server) reply(w http.ResponseWriter, rt *route, r *api.Request, value any, err error) (response, error) {
+	defer r.Held.Release()
+	if d, ok := value.(clusterapi.Download); ok {
+		if err := d.Send(w, r.HTTP.Method == http.MethodHead, s.limits.Download); err != nil {
+			s.logger.Warn("download ended early", "request_id", r.ID, "error", err)
 		}
 		return response{status: rt.success}, nil
 	}
 	if u, ok := value.(stream.Upgrade); ok {
-		return response{status: s.streams.Accept(w, r.http, r.caller, r.id, u)}, nil
+		return response{status: s.streams.Accept(w, r.HTTP, r.Caller, r.ID, u)}, nil
 	}
 	if rt.path == sqsPath && value == nil {
 		value = sqs.Fail(s.sqsRequest(r), err)
@@ -81,29 +87,29 @@ func (s *Server) reply(w http.ResponseWriter, rt *route, r *request, value any, 
 	}
 	b := s.buffers.Get()
 	defer s.buffers.Put(b)
-	a := responseTo(value, err, rt, r.id)
-	a.replayed, a.ignored = r.replayed && err == nil, r.ignored
+	a := responseTo(value, err, rt, r.ID)
+	a.replayed, a.ignored = r.Replayed && err == nil, r.Ignored
 	text, encodeErr := s.encode(b, rt, r, a)
 	if encodeErr != nil {
 		b.Reset()
 		err = encodeErr
-		a = responseTo(nil, err, rt, r.id)
+		a = responseTo(nil, err, rt, r.ID)
 		text, _ = s.encode(b, rt, r, a) // encoding an error cannot fail
 	}
-	if r.endLongList != nil {
-		r.endLongList()
+	if r.EndLongList != nil {
+		r.EndLongList()
 	}
 	s.written(r, s.respond(w, a, text))
 	return a, err
 }
 
 // written returns the messages of a response that the client did not get.
-func (s *Server) written(r *request, err error) {
+func (s *Server) written(r *api.Request, err error) {
 	if err == nil {
 		return
 	}
-	s.returnUndelivered(r.ctx, r.id, r.received)
-	s.logger.Debug("response not written", "request_id", r.id, "error", err)
+	s.jobs.ReturnUndelivered(r.Ctx, r.ID, r.Received)
+	s.logger.Debug("response not written", "request_id", r.ID, "error", err)
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		s.metrics.SlowClients.Inc()
 	}
@@ -112,7 +118,7 @@ func (s *Server) written(r *request, err error) {
 // encode returns the body of a response, in b unless it is a page. It reserves memory if the
 // handler has not. Only reads can fail here: other requests have already taken effect, and their
 // responses are short.
-func (s *Server) encode(b *bytes.Buffer, rt *route, r *request, a response) ([]byte, error) {
+func (s *Server) encode(b *bytes.Buffer, rt *route, r *api.Request, a response) ([]byte, error) {
 	text, own := []byte(nil), true
 	switch v := a.value.(type) {
 	case nil:
@@ -120,10 +126,10 @@ func (s *Server) encode(b *bytes.Buffer, rt *route, r *request, a response) ([]b
 	case page:
 		text, own = v.body, v.own
 	default:
-		b.Grow(int(r.held.Text))
+		b.Grow(int(r.Held.Text))
 		err := json.MarshalWrite(b, v)
-		if err == nil && r.warning != "" {
-			err = addWarning(b, r.warning)
+		if err == nil && r.Warning != "" {
+			err = addWarning(b, r.Warning)
 		}
 		if err != nil {
 			return nil, &fsm.Error{Code: auth.CodeInternal, Unknown: true, Cause: fmt.Errorf("encode response: %w", err)}
@@ -131,7 +137,7 @@ func (s *Server) encode(b *bytes.Buffer, rt *route, r *request, a response) ([]b
 		b.WriteByte('\n') // for terminals
 		text = b.Bytes()
 	}
-	if own && rt.kind == read && r.held.N == 0 {
+	if own && rt.kind == read && r.Held.N == 0 {
 		return text, s.holdReadResponse(r, int64(cap(text)))
 	}
 	return text, nil
@@ -209,7 +215,19 @@ func (p page) describe(h http.Header) {
 	}
 }
 
-// statement is a response that only confirms the request.
-type statement struct {
-	Message string `json:"message"`
+// addWarning adds the field warning to the JSON object in b, which is not empty.
+func addWarning(b *bytes.Buffer, warning string) error {
+	b.Truncate(b.Len() - len("}"))
+	b.WriteString(`,"warning":`)
+	err := json.MarshalWrite(b, warning)
+	b.WriteByte('}')
+	return err
+}
+
+// statusOf returns the status of a successful response.
+func statusOf(rt *route, value any) int {
+	if _, ok := value.(job.StartedTask); ok {
+		return http.StatusAccepted
+	}
+	return rt.success
 }

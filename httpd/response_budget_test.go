@@ -21,6 +21,7 @@ import (
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/api"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 	"github.com/fastqueue/fastqueue/httpd/internal/quota"
@@ -31,7 +32,7 @@ import (
 const receiveAgain = `{"Action":"ReceiveMessage","MaxNumberOfMessages":10,"VisibilityTimeout":0}`
 
 // store adds a message to the queue without a request.
-func (a *api) store(body string) {
+func (a *testAPI) store(body string) {
 	a.t.Helper()
 	content, err := proto.Marshal(&fsmpb.Content{Body: body})
 	if err != nil {
@@ -43,7 +44,7 @@ func (a *api) store(body string) {
 }
 
 // released counts the messages that were returned.
-func (a *api) released() int {
+func (a *testAPI) released() int {
 	a.node.mu.Lock()
 	defer a.node.mu.Unlock()
 	n := 0
@@ -53,12 +54,12 @@ func (a *api) released() int {
 	return n
 }
 
-func (a *api) held() int64 {
+func (a *testAPI) held() int64 {
 	return usedOf(a.server.responses.Large) + usedOf(a.server.responses.Small)
 }
 
 // unread sends a receive and does not read the response.
-func (a *api) unread() net.Conn {
+func (a *testAPI) unread() net.Conn {
 	a.t.Helper()
 	conn := a.dial()
 	if err := conn.(*net.TCPConn).SetReadBuffer(4 << 10); err != nil {
@@ -72,7 +73,7 @@ func (a *api) unread() net.Conn {
 }
 
 // until waits for a condition.
-func (a *api) until(what string, condition func() bool) {
+func (a *testAPI) until(what string, condition func() bool) {
 	a.t.Helper()
 	for deadline := time.Now().Add(20 * time.Second); !condition(); time.Sleep(time.Millisecond) {
 		if time.Now().After(deadline) {
@@ -179,7 +180,7 @@ func TestOutcomeOfReceivesWithoutMemory(t *testing.T) {
 func TestListsReserveMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // in virtual time
 		a := newAPI(t)
-		a.server.responses = quota.NewResponseBudget(1 << 20)
+		setResponses(a.server, quota.NewResponseBudget(1<<20))
 		for i := range 2_000 {
 			name := "queue-" + strconv.Itoa(i)
 			a.node.queues[name] = &fakeQueue{info: &fsmpb.QueueInfo{Name: name, Settings: &fsmpb.QueueSettings{}}}
@@ -203,11 +204,11 @@ func TestListsReserveMemory(t *testing.T) {
 func TestOneLongListAtATime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // in virtual time
 		a := newAPI(t)
-		for i := range maxPage + 1 {
+		for i := range api.MaxPage + 1 {
 			name := "queue-" + strconv.Itoa(i)
 			a.node.queues[name] = &fakeQueue{info: &fsmpb.QueueInfo{Name: name, Settings: &fsmpb.QueueSettings{}}}
 		}
-		if r := a.must("GET", "/v1/queues", ""); len(r.fields["queues"].([]any)) != maxPage+1 {
+		if r := a.must("GET", "/v1/queues", ""); len(r.fields["queues"].([]any)) != api.MaxPage+1 {
 			t.Errorf("%d queues", len(r.fields["queues"].([]any)))
 		}
 		end, ok := a.server.longLists.Turn(t.Context(), 0)
@@ -221,7 +222,7 @@ func TestOneLongListAtATime(t *testing.T) {
 		end()
 		a.node.err = errNoLeader
 		a.expectError(a.do("GET", "/v1/queues", ""), 503, cluster.CodeNoLeader)
-		if usedOf(a.server.longLists) != 0 {
+		if usedOf(a.server.longLists.Quota) != 0 {
 			t.Error("the turn has not ended")
 		}
 	})

@@ -17,13 +17,13 @@ import (
 )
 
 // action sends a request for messages. fields has the format of the fields after Action.
-func (a *api) action(queue, name, fields string, args ...any) reply {
+func (a *testAPI) action(queue, name, fields string, args ...any) reply {
 	a.t.Helper()
 	return a.do("POST", "/v1/queue/"+queue, fmt.Sprintf(`{"Action":%q,%s}`, name, fmt.Sprintf(fields, args...)))
 }
 
 // shows checks that a request has succeeded, and that its response has all that an example has.
-func (a *api) shows(r reply, example string) reply {
+func (a *testAPI) shows(r reply, example string) reply {
 	a.t.Helper()
 	var want any
 	if err := json.Unmarshal([]byte(example), &want); err != nil {
@@ -36,13 +36,13 @@ func (a *api) shows(r reply, example string) reply {
 }
 
 // showsJob is shows for a response with one message.
-func (a *api) showsJob(r reply, fields string) reply {
+func (a *testAPI) showsJob(r reply, fields string) reply {
 	a.t.Helper()
 	return a.shows(r, `{"Messages":[{`+fields+`}]}`)
 }
 
 // rejectsWith checks that a request had no effect, and a part of the reason.
-func (a *api) rejectsWith(r reply, status int, code, detail string) {
+func (a *testAPI) rejectsWith(r reply, status int, code, detail string) {
 	a.t.Helper()
 	if a.expectError(r, status, code); !strings.Contains(r.text("detail"), detail) || r.text("outcome") == apierror.OutcomeUnknown {
 		a.t.Errorf("got %s, want %q", r.body, detail)
@@ -50,31 +50,31 @@ func (a *api) rejectsWith(r reply, status int, code, detail string) {
 }
 
 // startJob sends a job with more fields to a queue without ready messages, and receives it.
-func (a *api) startJob(queue, fields string) (id, receipt string) {
+func (a *testAPI) startJob(queue, fields string) (id, receipt string) {
 	a.t.Helper()
 	id = a.shows(a.action(queue, "SendMessage", `"MessageBody":"x"%s`, fields), `{"status":"sent"}`).text("MessageId")
 	return id, handle(a.t.(*testing.T), a.action(queue, "ReceiveMessage", `"Worker":"w","VisibilityTimeout":600`))
 }
 
-func (a *api) finishJob(queue, receipt, result string) {
+func (a *testAPI) finishJob(queue, receipt, result string) {
 	a.t.Helper()
 	a.shows(a.action(queue, "DeleteMessage", `"ReceiptHandle":%q,"Result":%s`, receipt, wire.Encoded(result)), `{}`)
 }
 
-func (a *api) peekJob(queue, id string) reply {
+func (a *testAPI) peekJob(queue, id string) reply {
 	a.t.Helper()
 	return a.action(queue, "PeekMessage", `"MessageId":%q`, id)
 }
 
 // pass lets time go by, and the timers of the state machine run.
-func (a *api) pass(d time.Duration) {
+func (a *testAPI) pass(d time.Duration) {
 	a.t.Helper()
 	a.node.advance(d)
 	a.token = a.adminToken()
 	a.must("PATCH", "/v1/queues/q", `{}`)
 }
 
-func newQueueAPI(t *testing.T, settings string) *api {
+func newQueueAPI(t *testing.T, settings string) *testAPI {
 	t.Helper()
 	a := newStateAPI(t)
 	a.must("POST", "/v1/queues", `{"name":"q"`+settings+`}`)

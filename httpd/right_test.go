@@ -172,7 +172,7 @@ func TestPermissions(t *testing.T) {
 			for i, caller := range callers {
 				columns[caller] = i
 			}
-			var a *api
+			var a *testAPI
 			var values *strings.Replacer
 			isFresh := false // a request without a valid credential changes nothing, and a new node takes long
 			for _, caller := range slices.SortedFunc(maps.Keys(columns), func(x, y string) int { return columns[x] - columns[y] }) {
@@ -200,12 +200,12 @@ func TestPermissions(t *testing.T) {
 			}
 		})
 	}
-	for _, rt := range routes() {
+	for _, rt := range routes(new(Server)) {
 		if !rows[rt.method+" "+rt.path] {
 			t.Errorf("%s %s has no row", rt.method, rt.path)
 		}
 	}
-	for _, act := range actions() {
+	for _, act := range actions(new(Server)) {
 		if !rows[act.name] {
 			t.Errorf("%s has no row", act.name)
 		}
@@ -213,7 +213,7 @@ func TestPermissions(t *testing.T) {
 }
 
 // pathOf completes a path of the route table.
-func (a *api) pathOf(path string) string {
+func (a *testAPI) pathOf(path string) string {
 	name, id := "q", "1"
 	switch {
 	case strings.Contains(path, "users"):
@@ -241,7 +241,7 @@ var bobsHash = sync.OnceValues(func() (string, error) { return auth.NewHasher().
 
 // newPermissionAPI returns a closed node with the user bob (ID 2), an API key (3), the queues q (4) and p (5), a task (6),
 // a schedule (q) and a set (q) of q, a join token and a received message with the deduplication key k in q.
-func newPermissionAPI(t *testing.T) (*api, *strings.Replacer) {
+func newPermissionAPI(t *testing.T) (*testAPI, *strings.Replacer) {
 	t.Helper()
 	a := newStateAPI(t)
 	a.undocumented = true
@@ -276,7 +276,7 @@ func newPermissionAPI(t *testing.T) (*api, *strings.Replacer) {
 }
 
 // propose applies a command of the admin.
-func (a *api) propose(c *fsmpb.Command) *fsmpb.Result {
+func (a *testAPI) propose(c *fsmpb.Command) *fsmpb.Result {
 	a.t.Helper()
 	c.Principal = &fsmpb.Principal{Name: "admin", User: 1, Version: 1}
 	result, err := a.server.node.(auth.Cluster).Propose(a.t.Context(), c)
@@ -287,7 +287,7 @@ func (a *api) propose(c *fsmpb.Command) *fsmpb.Result {
 }
 
 // keyWith creates an API key with some rights and returns its text.
-func (a *api) keyWith(rights ...string) string {
+func (a *testAPI) keyWith(rights ...string) string {
 	a.t.Helper()
 	text, hash, hint := auth.NewAPIKey()
 	create := &fsmpb.CreateAPIKey{Name: "k", Hash: hash, Hint: hint, Can: a.rights(rights)}
@@ -295,7 +295,7 @@ func (a *api) keyWith(rights ...string) string {
 	return text
 }
 
-func (a *api) rights(texts []string) (can []*fsmpb.Right) {
+func (a *testAPI) rights(texts []string) (can []*fsmpb.Right) {
 	a.t.Helper()
 	for _, text := range texts {
 		r, ok := fsm.ParseRight(text)
@@ -308,7 +308,7 @@ func (a *api) rights(texts []string) (can []*fsmpb.Right) {
 }
 
 // caller returns the credential for a column of the table.
-func (a *api) caller(column int, right string) string {
+func (a *testAPI) caller(column int, right string) string {
 	a.t.Helper()
 	switch callers[column] {
 	case "nobody":
@@ -346,7 +346,7 @@ func otherRights(right string) []string {
 }
 
 // subject returns the token of a trusted issuer for a column of the table.
-func (a *api) subject(issuer *testIssuer, column int, right string) string {
+func (a *testAPI) subject(issuer *testIssuer, column int, right string) string {
 	a.t.Helper()
 	can, audience := []string{cmp.Or(right, "look none")}, "fastqueue"
 	switch callers[column] {

@@ -13,23 +13,25 @@ import (
 
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/httpd/internal/api"
+	"github.com/fastqueue/fastqueue/httpd/internal/api/queue"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 	"github.com/fastqueue/fastqueue/httpd/sqs"
 )
 
-// access is who may use a route.
-type access int
+// audience is who may use a route.
+type audience int
 
 const (
-	public       access = iota
-	user                // with an access token or an API key
-	userHere            // the same, but it works without a leader
-	admin               // with the right admin, which the state machine checks
-	adminOrLocal        // or with the local secret of this node
-	signed              // with the signature of an API key, as SQS clients send it
-	browser             // with the login cookie of the console, or without a credential
+	public       audience = iota
+	user                  // with an access token or an API key
+	userHere              // the same, but it works without a leader
+	admin                 // with the right admin, which the state machine checks
+	adminOrLocal          // or with the local secret of this node
+	signed                // with the signature of an API key, as SQS clients send it
+	browser               // with the login cookie of the console, or without a credential
 )
 
 // kind reports whether a request can change anything. Errors of writes have an outcome.
@@ -42,12 +44,12 @@ const (
 
 // handler handles a request after the checks of run. ctx ends when the client disconnects or after
 // wire.RequestTime.
-type handler func(s *Server, ctx context.Context, r *request) (any, error)
+type handler func(ctx context.Context, r *api.Request) (any, error)
 
 // route is a row of the route table.
 type route struct {
 	method, path string
-	access       access
+	access       audience
 	kind         kind
 	success      int // status
 	handler      handler
@@ -56,90 +58,92 @@ type route struct {
 // messagePath is the path of all Actions.
 const messagePath = "/v1/queue/:name"
 
+const deploymentsPath = "/v1/deployments"
+
 // routes returns the API. Reads have no body, and HEAD works for every GET.
-func routes() []route {
+func routes(s *Server) []route {
 	return []route{
-		{http.MethodPost, "/v1/auth/register", public, write, http.StatusOK, (*Server).registerUser},
-		{http.MethodPost, "/v1/auth/login", public, write, http.StatusOK, (*Server).login},
-		{http.MethodPost, "/v1/auth/refresh", public, write, http.StatusOK, (*Server).refreshToken},
-		{http.MethodPost, "/v1/auth/change-password", public, write, http.StatusOK, (*Server).changePassword},
-		{http.MethodPost, "/v1/auth/delete", public, write, http.StatusOK, (*Server).deleteUser},
-		{http.MethodPost, "/v1/auth/logout", public, write, http.StatusOK, (*Server).logout},
-		{http.MethodPost, "/v1/auth/api-keys", admin, write, http.StatusCreated, (*Server).createAPIKey},
-		{http.MethodGet, "/v1/auth/api-keys", admin, read, http.StatusOK, (*Server).listAPIKeys},
-		{http.MethodPatch, "/v1/auth/api-keys/:id", admin, write, http.StatusOK, (*Server).updateAPIKey},
-		{http.MethodDelete, "/v1/auth/api-keys/:id", admin, write, http.StatusNoContent, (*Server).deleteAPIKey},
-		{http.MethodGet, "/v1/auth/users", admin, read, http.StatusOK, (*Server).listUsers},
-		{http.MethodPatch, "/v1/auth/users/:name", admin, write, http.StatusOK, (*Server).setRights},
-		{http.MethodDelete, "/v1/auth/users/:name", admin, write, http.StatusNoContent, (*Server).removeUser},
-		{http.MethodGet, "/v1/auth/issuers", admin, read, http.StatusOK, (*Server).listIssuers},
-		{http.MethodPut, "/v1/auth/issuers/:name", admin, write, http.StatusOK, (*Server).putIssuer},
-		{http.MethodDelete, "/v1/auth/issuers/:name", admin, write, http.StatusNoContent, (*Server).deleteIssuer},
-		{http.MethodGet, "/v1/auth/me", user, read, http.StatusOK, (*Server).showCaller},
-		{http.MethodPost, "/v1/auth/reset-password", adminOrLocal, write, http.StatusOK, (*Server).resetPassword},
+		{http.MethodPost, "/v1/auth/register", public, write, http.StatusOK, s.access.RegisterUser},
+		{http.MethodPost, "/v1/auth/login", public, write, http.StatusOK, s.access.Login},
+		{http.MethodPost, "/v1/auth/refresh", public, write, http.StatusOK, s.access.RefreshToken},
+		{http.MethodPost, "/v1/auth/change-password", public, write, http.StatusOK, s.access.ChangePassword},
+		{http.MethodPost, "/v1/auth/delete", public, write, http.StatusOK, s.access.DeleteUser},
+		{http.MethodPost, "/v1/auth/logout", public, write, http.StatusOK, s.access.Logout},
+		{http.MethodPost, "/v1/auth/api-keys", admin, write, http.StatusCreated, s.access.CreateAPIKey},
+		{http.MethodGet, "/v1/auth/api-keys", admin, read, http.StatusOK, s.access.ListAPIKeys},
+		{http.MethodPatch, "/v1/auth/api-keys/:id", admin, write, http.StatusOK, s.access.UpdateAPIKey},
+		{http.MethodDelete, "/v1/auth/api-keys/:id", admin, write, http.StatusNoContent, s.access.DeleteAPIKey},
+		{http.MethodGet, "/v1/auth/users", admin, read, http.StatusOK, s.access.ListUsers},
+		{http.MethodPatch, "/v1/auth/users/:name", admin, write, http.StatusOK, s.access.SetRights},
+		{http.MethodDelete, "/v1/auth/users/:name", admin, write, http.StatusNoContent, s.access.RemoveUser},
+		{http.MethodGet, "/v1/auth/issuers", admin, read, http.StatusOK, s.access.ListIssuers},
+		{http.MethodPut, "/v1/auth/issuers/:name", admin, write, http.StatusOK, s.access.PutIssuer},
+		{http.MethodDelete, "/v1/auth/issuers/:name", admin, write, http.StatusNoContent, s.access.DeleteIssuer},
+		{http.MethodGet, "/v1/auth/me", user, read, http.StatusOK, s.access.ShowCaller},
+		{http.MethodPost, "/v1/auth/reset-password", adminOrLocal, write, http.StatusOK, s.access.ResetPassword},
 
-		{http.MethodPost, "/v1/queues", user, write, http.StatusCreated, (*Server).createQueue},
-		{http.MethodGet, "/v1/queues", user, read, http.StatusOK, (*Server).listQueues},
-		{http.MethodGet, "/v1/queues/:name", user, read, http.StatusOK, (*Server).getQueue},
-		{http.MethodPatch, "/v1/queues/:name", user, write, http.StatusOK, (*Server).updateQueue},
-		{http.MethodDelete, "/v1/queues/:name", user, write, http.StatusNoContent, (*Server).deleteQueue},
-		{http.MethodDelete, "/v1/queues/:name/if-empty", user, write, http.StatusNoContent, (*Server).deleteEmptyQueue},
-		{http.MethodDelete, "/v1/queues/:name/if-unused", user, write, http.StatusNoContent, (*Server).deleteUnusedQueue},
-		{http.MethodPost, "/v1/queues/:name/purge", user, write, http.StatusOK, (*Server).purgeQueue},
-		{http.MethodGet, "/v1/queues/:name/groups", user, read, http.StatusOK, (*Server).listGroups},
-		{http.MethodGet, "/v1/queues/:name/workers", user, read, http.StatusOK, (*Server).listWorkers},
-		{http.MethodGet, "/v1/workers", user, read, http.StatusOK, (*Server).listProcesses},
-		{http.MethodGet, "/v1/jobs", user, read, http.StatusOK, (*Server).findJobs},
-		{http.MethodPost, "/v1/erasures", user, write, http.StatusOK, (*Server).erase},
-		{http.MethodGet, "/v1/history", user, read, http.StatusOK, (*Server).showHistory},
-		{http.MethodPost, deploymentsPath, user, write, http.StatusOK, (*Server).deploy},
+		{http.MethodPost, "/v1/queues", user, write, http.StatusCreated, s.queues.CreateQueue},
+		{http.MethodGet, "/v1/queues", user, read, http.StatusOK, s.queues.ListQueues},
+		{http.MethodGet, "/v1/queues/:name", user, read, http.StatusOK, s.queues.GetQueue},
+		{http.MethodPatch, "/v1/queues/:name", user, write, http.StatusOK, s.queues.UpdateQueue},
+		{http.MethodDelete, "/v1/queues/:name", user, write, http.StatusNoContent, s.queues.DeleteQueue},
+		{http.MethodDelete, "/v1/queues/:name/if-empty", user, write, http.StatusNoContent, s.queues.DeleteEmptyQueue},
+		{http.MethodDelete, "/v1/queues/:name/if-unused", user, write, http.StatusNoContent, s.queues.DeleteUnusedQueue},
+		{http.MethodPost, "/v1/queues/:name/purge", user, write, http.StatusOK, s.queues.PurgeQueue},
+		{http.MethodGet, "/v1/queues/:name/groups", user, read, http.StatusOK, s.queues.ListGroups},
+		{http.MethodGet, "/v1/queues/:name/workers", user, read, http.StatusOK, s.queues.ListWorkers},
+		{http.MethodGet, "/v1/workers", user, read, http.StatusOK, s.queues.ListProcesses},
+		{http.MethodGet, "/v1/jobs", user, read, http.StatusOK, s.jobs.FindJobs},
+		{http.MethodPost, "/v1/erasures", user, write, http.StatusOK, s.jobs.Erase},
+		{http.MethodGet, "/v1/history", user, read, http.StatusOK, s.queues.ShowHistory},
+		{http.MethodPost, deploymentsPath, user, write, http.StatusOK, s.queues.Deploy},
 
-		{http.MethodGet, "/v1/quotas", user, read, http.StatusOK, (*Server).listQuotas},
-		{http.MethodPatch, "/v1/quotas/:prefix", admin, write, http.StatusOK, (*Server).putQuota},
-		{http.MethodDelete, "/v1/quotas/:prefix", admin, write, http.StatusNoContent, (*Server).deleteQuota},
+		{http.MethodGet, "/v1/quotas", user, read, http.StatusOK, s.queues.ListQuotas},
+		{http.MethodPatch, "/v1/quotas/:prefix", admin, write, http.StatusOK, s.queues.PutQuota},
+		{http.MethodDelete, "/v1/quotas/:prefix", admin, write, http.StatusNoContent, s.queues.DeleteQuota},
 
-		{http.MethodGet, "/v1/tasks", user, read, http.StatusOK, (*Server).listTasks},
-		{http.MethodPatch, "/v1/tasks/:id", user, write, http.StatusOK, (*Server).updateTask},
-		{http.MethodDelete, "/v1/tasks/:id", user, write, http.StatusNoContent, (*Server).cancelTask},
+		{http.MethodGet, "/v1/tasks", user, read, http.StatusOK, s.jobs.ListTasks},
+		{http.MethodPatch, "/v1/tasks/:id", user, write, http.StatusOK, s.jobs.UpdateTask},
+		{http.MethodDelete, "/v1/tasks/:id", user, write, http.StatusNoContent, s.jobs.CancelTask},
 
-		{http.MethodPost, "/v1/schedules", user, write, http.StatusCreated, (*Server).createSchedule},
-		{http.MethodGet, "/v1/schedules", user, read, http.StatusOK, (*Server).listSchedules},
-		{http.MethodGet, "/v1/schedules/:name", user, read, http.StatusOK, (*Server).getSchedule},
-		{http.MethodPatch, "/v1/schedules/:name", user, write, http.StatusOK, (*Server).updateSchedule},
-		{http.MethodDelete, "/v1/schedules/:name", user, write, http.StatusNoContent, (*Server).deleteSchedule},
-		{http.MethodPost, "/v1/schedules/:name/run", user, write, http.StatusOK, (*Server).runSchedule},
-		{http.MethodGet, "/v1/schedules/:name/available", user, read, http.StatusNoContent, (*Server).checkScheduleName},
-		{http.MethodPost, "/v1/queues/:name/schedules", user, write, http.StatusOK, (*Server).putCustomerSchedule},
-		{http.MethodGet, "/v1/queues/:name/schedules", user, read, http.StatusOK, (*Server).listCustomerSchedules},
-		{http.MethodDelete, "/v1/queues/:name/schedules", user, write, http.StatusOK, (*Server).deleteCustomerSchedule},
+		{http.MethodPost, "/v1/schedules", user, write, http.StatusCreated, s.schedules.CreateSchedule},
+		{http.MethodGet, "/v1/schedules", user, read, http.StatusOK, s.schedules.ListSchedules},
+		{http.MethodGet, "/v1/schedules/:name", user, read, http.StatusOK, s.schedules.GetSchedule},
+		{http.MethodPatch, "/v1/schedules/:name", user, write, http.StatusOK, s.schedules.UpdateSchedule},
+		{http.MethodDelete, "/v1/schedules/:name", user, write, http.StatusNoContent, s.schedules.DeleteSchedule},
+		{http.MethodPost, "/v1/schedules/:name/run", user, write, http.StatusOK, s.schedules.RunSchedule},
+		{http.MethodGet, "/v1/schedules/:name/available", user, read, http.StatusNoContent, s.schedules.CheckScheduleName},
+		{http.MethodPost, "/v1/queues/:name/schedules", user, write, http.StatusOK, s.schedules.PutCustomerSchedule},
+		{http.MethodGet, "/v1/queues/:name/schedules", user, read, http.StatusOK, s.schedules.ListCustomerSchedules},
+		{http.MethodDelete, "/v1/queues/:name/schedules", user, write, http.StatusOK, s.schedules.DeleteCustomerSchedule},
 
-		{http.MethodPost, "/v1/sets", user, write, http.StatusCreated, (*Server).createSet},
-		{http.MethodGet, "/v1/sets", user, read, http.StatusOK, (*Server).listSets},
-		{http.MethodGet, "/v1/sets/:name", user, read, http.StatusOK, (*Server).getSet},
-		{http.MethodDelete, "/v1/sets/:name", user, write, http.StatusOK, (*Server).deleteSet},
-		{http.MethodPost, "/v1/sets/:name/seal", user, write, http.StatusOK, (*Server).sealSet},
+		{http.MethodPost, "/v1/sets", user, write, http.StatusCreated, s.jobs.CreateSet},
+		{http.MethodGet, "/v1/sets", user, read, http.StatusOK, s.jobs.ListSets},
+		{http.MethodGet, "/v1/sets/:name", user, read, http.StatusOK, s.jobs.GetSet},
+		{http.MethodDelete, "/v1/sets/:name", user, write, http.StatusOK, s.jobs.DeleteSet},
+		{http.MethodPost, "/v1/sets/:name/seal", user, write, http.StatusOK, s.jobs.SealSet},
 
-		{http.MethodPost, messagePath, user, write, http.StatusOK, (*Server).act},
-		{http.MethodGet, "/v1/stream", user, read, http.StatusSwitchingProtocols, (*Server).openStream},
+		{http.MethodPost, messagePath, user, write, http.StatusOK, s.act},
+		{http.MethodGet, "/v1/stream", user, read, http.StatusSwitchingProtocols, s.openStream},
 
-		{http.MethodGet, "/v1/cluster", userHere, read, http.StatusOK, (*Server).viewCluster},
-		{http.MethodGet, "/v1/cluster/callers", admin, read, http.StatusOK, (*Server).listCallers},
-		{http.MethodDelete, "/v1/cluster/members/:name", admin, write, http.StatusNoContent, (*Server).removeMember},
-		{http.MethodPost, "/v1/cluster/leader", admin, write, http.StatusOK, (*Server).transferLeadership},
-		{http.MethodPost, "/v1/cluster/resume", admin, write, http.StatusOK, (*Server).resumeCluster},
-		{http.MethodPost, "/v1/cluster/advance", user, write, http.StatusOK, (*Server).advanceClock},
-		{http.MethodPost, "/v1/cluster/rotate-keys", admin, write, http.StatusOK, (*Server).rotateKeys},
-		{http.MethodPost, "/v1/cluster/join-tokens", admin, write, http.StatusCreated, (*Server).createJoinToken},
-		{http.MethodGet, "/v1/cluster/join-tokens", admin, read, http.StatusOK, (*Server).listJoinTokens},
-		{http.MethodDelete, "/v1/cluster/join-tokens/:id", admin, write, http.StatusNoContent, (*Server).revokeJoinToken},
-		{http.MethodGet, "/v1/audit", admin, read, http.StatusOK, (*Server).listAudit},
-		{http.MethodGet, "/v1/backup", userHere, read, http.StatusOK, (*Server).downloadBackup},
-		{http.MethodGet, "/livez", public, read, http.StatusOK, (*Server).livez},
-		{http.MethodGet, "/readyz", public, read, http.StatusOK, (*Server).readyz},
-		{http.MethodGet, "/metrics", public, read, http.StatusOK, (*Server).showMetrics}, // checks the caller itself
-		{http.MethodGet, "/openapi.json", public, read, http.StatusOK, (*Server).showOpenAPI},
-		{http.MethodGet, "/docs", public, read, http.StatusOK, (*Server).showDocs},
-		{http.MethodGet, "/docs/:file", public, read, http.StatusOK, (*Server).showDocsFile},
+		{http.MethodGet, "/v1/cluster", userHere, read, http.StatusOK, s.cluster.ViewCluster},
+		{http.MethodGet, "/v1/cluster/callers", admin, read, http.StatusOK, s.cluster.ListCallers},
+		{http.MethodDelete, "/v1/cluster/members/:name", admin, write, http.StatusNoContent, s.cluster.RemoveMember},
+		{http.MethodPost, "/v1/cluster/leader", admin, write, http.StatusOK, s.cluster.TransferLeadership},
+		{http.MethodPost, "/v1/cluster/resume", admin, write, http.StatusOK, s.cluster.ResumeCluster},
+		{http.MethodPost, "/v1/cluster/advance", user, write, http.StatusOK, s.cluster.AdvanceClock},
+		{http.MethodPost, "/v1/cluster/rotate-keys", admin, write, http.StatusOK, s.cluster.RotateKeys},
+		{http.MethodPost, "/v1/cluster/join-tokens", admin, write, http.StatusCreated, s.cluster.CreateJoinToken},
+		{http.MethodGet, "/v1/cluster/join-tokens", admin, read, http.StatusOK, s.cluster.ListJoinTokens},
+		{http.MethodDelete, "/v1/cluster/join-tokens/:id", admin, write, http.StatusNoContent, s.cluster.RevokeJoinToken},
+		{http.MethodGet, "/v1/audit", admin, read, http.StatusOK, s.access.ListAudit},
+		{http.MethodGet, "/v1/backup", userHere, read, http.StatusOK, s.cluster.DownloadBackup},
+		{http.MethodGet, "/livez", public, read, http.StatusOK, s.cluster.Livez},
+		{http.MethodGet, "/readyz", public, read, http.StatusOK, s.cluster.Readyz},
+		{http.MethodGet, "/metrics", public, read, http.StatusOK, s.showMetrics}, // checks the caller itself
+		{http.MethodGet, "/openapi.json", public, read, http.StatusOK, s.showOpenAPI},
+		{http.MethodGet, "/docs", public, read, http.StatusOK, s.showDocs},
+		{http.MethodGet, "/docs/:file", public, read, http.StatusOK, s.showDocsFile},
 	}
 }
 
@@ -168,7 +172,7 @@ func (s *Server) engine(table []route, other handler) *gin.Engine {
 			e.Handle(http.MethodHead, rt.path, s.serve(rt))
 		}
 	}
-	unknown, queues, pages := s.serve(&route{handler: other}), s.serve(sqsRoute()), s.serve(consoleRoute())
+	unknown, queues, pages := s.serve(&route{handler: other}), s.serve(sqsRoute(s)), s.serve(consoleRoute(s))
 	e.NoRoute(func(c *gin.Context) {
 		switch {
 		case isSQS(c.Request):
@@ -179,15 +183,15 @@ func (s *Server) engine(table []route, other handler) *gin.Engine {
 			unknown(c)
 		}
 	})
-	e.NoMethod(s.serve(&route{handler: (*Server).wrongMethod}))
+	e.NoMethod(s.serve(&route{handler: s.wrongMethod}))
 	return e
 }
 
-func (s *Server) unknownPath(_ context.Context, r *request) (any, error) {
-	if r.http.URL.Path == "/v1/quotas/" && r.http.Method != http.MethodGet {
-		return nil, checkQuotaPrefix("")
+func (s *Server) unknownPath(_ context.Context, r *api.Request) (any, error) {
+	if r.HTTP.URL.Path == "/v1/quotas/" && r.HTTP.Method != http.MethodGet {
+		return nil, queue.CheckQuotaPrefix("")
 	}
-	if queueURL.MatchString(r.http.URL.Path) {
+	if queueURL.MatchString(r.HTTP.URL.Path) {
 		return sqs.WithoutAction(s.sqsRequest(r)), nil
 	}
 	return nil, &fsm.Error{Code: apierror.CodeNotFound,
@@ -195,14 +199,14 @@ func (s *Server) unknownPath(_ context.Context, r *request) (any, error) {
 }
 
 // tooManyConnections rejects a request that arrives while all connections are busy.
-func (s *Server) tooManyConnections(context.Context, *request) (any, error) {
+func (s *Server) tooManyConnections(context.Context, *api.Request) (any, error) {
 	return nil, &fsm.Error{Code: cluster.CodeOverloaded, Detail: fmt.Sprintf(
 		"All %d connections of this node are busy. Retry later or use another node.", s.limits.Connections)}
 }
 
-func (s *Server) wrongMethod(_ context.Context, r *request) (any, error) {
+func (s *Server) wrongMethod(_ context.Context, r *api.Request) (any, error) {
 	return nil, &fsm.Error{Code: apierror.CodeMethodNotAllowed,
-		Detail: "This path does not take " + decode.Clip(r.http.Method) + "; the Allow header lists what it takes."}
+		Detail: "This path does not take " + decode.Clip(r.HTTP.Method) + "; the Allow header lists what it takes."}
 }
 
 // action is an Action of POST /v1/queue/{name}.
@@ -213,21 +217,21 @@ type action struct {
 
 // actions returns all Actions. The handlers of those that are newer than the original API reject
 // unknown fields.
-func actions() []action {
+func actions(s *Server) []action {
 	return []action{
-		{"SendMessage", (*Server).sendMessage},
-		{"ReceiveMessage", (*Server).receiveMessage},
-		{"DeleteMessage", (*Server).deleteMessage},
-		{"SendMessageBatch", (*Server).sendMessageBatch},
-		{"DeleteMessageBatch", (*Server).deleteMessageBatch},
-		{"ChangeMessageVisibility", (*Server).changeMessageVisibility},
-		{"ChangeMessageVisibilityBatch", (*Server).changeMessageVisibilityBatch},
-		{"ReturnMessage", (*Server).returnMessage},
-		{"ReturnMessageBatch", (*Server).returnMessageBatch},
-		{"PeekMessage", (*Server).peekMessage},
-		{"SampleMessages", (*Server).sampleMessages},
-		{"SignalMessage", (*Server).signalMessage},
-		{"StopMessage", (*Server).stopMessage},
+		{"SendMessage", s.jobs.SendMessage},
+		{"ReceiveMessage", s.jobs.ReceiveMessage},
+		{"DeleteMessage", s.jobs.DeleteMessage},
+		{"SendMessageBatch", s.jobs.SendMessageBatch},
+		{"DeleteMessageBatch", s.jobs.DeleteMessageBatch},
+		{"ChangeMessageVisibility", s.jobs.ChangeMessageVisibility},
+		{"ChangeMessageVisibilityBatch", s.jobs.ChangeMessageVisibilityBatch},
+		{"ReturnMessage", s.jobs.ReturnMessage},
+		{"ReturnMessageBatch", s.jobs.ReturnMessageBatch},
+		{"PeekMessage", s.jobs.PeekMessage},
+		{"SampleMessages", s.jobs.SampleMessages},
+		{"SignalMessage", s.jobs.SignalMessage},
+		{"StopMessage", s.jobs.StopMessage},
 	}
 }
 
@@ -252,10 +256,10 @@ func (s *Server) actionsOf(rt *route) []string {
 }
 
 // act calls the handler of an Action.
-func (s *Server) act(ctx context.Context, r *request) (any, error) {
-	in := wire.ActionRequest{Action: firstField(r.body, "Action")}
+func (s *Server) act(ctx context.Context, r *api.Request) (any, error) {
+	in := wire.ActionRequest{Action: firstField(r.Body, "Action")}
 	if s.actions[in.Action] == nil {
-		if err := in.Find(r.body); err != nil {
+		if err := in.Find(r.Body); err != nil {
 			return nil, err
 		}
 	}
@@ -263,11 +267,11 @@ func (s *Server) act(ctx context.Context, r *request) (any, error) {
 	if !ok {
 		return nil, s.unknownAction()
 	}
-	r.action = in.Action
-	if err := checkQueueInPath(r); err != nil {
+	r.Action = in.Action
+	if err := api.CheckQueueInPath(r); err != nil {
 		return nil, err
 	}
-	return carryOut(s, ctx, r)
+	return carryOut(ctx, r)
 }
 
 // firstField returns the string in the first field of a JSON object, or nothing if it is another

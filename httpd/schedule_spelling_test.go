@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/api/schedule"
 )
 
 func scheduleInZone(name, expression, zone string) string {
@@ -31,7 +32,7 @@ func TestOnlyAStoredScheduleHasAMisleadingZone(t *testing.T) {
 	if err := CheckSchedule([]byte(body), nil); err != nil {
 		t.Errorf("a check without a cluster refuses the zone: %v", err)
 	}
-	stored, err := scheduleIn([]byte(body), a.server.node.Now())
+	stored, err := schedule.Parse([]byte(body), a.server.node.Now())
 	if err != nil {
 		t.Fatal(err)
 	}

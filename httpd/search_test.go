@@ -20,7 +20,7 @@ type searchPage struct {
 	More   bool
 }
 
-func (a *api) searchPage(query, after string) (page searchPage) {
+func (a *testAPI) searchPage(query, after string) (page searchPage) {
 	a.t.Helper()
 	if after != "" {
 		query += "&after=" + after
@@ -32,7 +32,7 @@ func (a *api) searchPage(query, after string) (page searchPage) {
 }
 
 // finds compares the jobs of all pages, each as "queue body state".
-func (a *api) finds(query string, want ...string) {
+func (a *testAPI) finds(query string, want ...string) {
 	a.t.Helper()
 	var got []string
 	for page := a.searchPage(query, ""); ; page = a.searchPage(query, page.Next) {
@@ -51,7 +51,7 @@ func (a *api) finds(query string, want ...string) {
 func filterOf(text string) string { return "filter=" + url.QueryEscape(text) }
 
 // sendMany sends n jobs with the same fields.
-func (a *api) sendMany(queue string, n int, fields string) {
+func (a *testAPI) sendMany(queue string, n int, fields string) {
 	a.t.Helper()
 	for ; n > 0; n -= fsm.MaxBatchEntries {
 		entries := make([]string, min(n, fsm.MaxBatchEntries))
@@ -62,13 +62,13 @@ func (a *api) sendMany(queue string, n int, fields string) {
 	}
 }
 
-func (a *api) sendBody(queue, body, fields string) string {
+func (a *testAPI) sendBody(queue, body, fields string) string {
 	a.t.Helper()
 	return a.must("POST", "/v1/queue/"+queue, fmt.Sprintf(`{"Action":"SendMessage","MessageBody":%q%s}`, body, fields)).text("MessageId")
 }
 
 // newShopAPI has jobs of the group c17 in several states and queues, and one of c170.
-func newShopAPI(t *testing.T) *api {
+func newShopAPI(t *testing.T) *testAPI {
 	a := newStateAPIAt(t, Config{}, fsm.MaxLevel)
 	for _, name := range []string{"shop.pay", "shop.mail", "other"} {
 		a.must("POST", "/v1/queues", `{"name":"`+name+`","keep_finished":3600}`)
@@ -111,7 +111,7 @@ func TestSearch(t *testing.T) {
 	})
 	a.as(a.keyWith("look *", "send *"), func() { a.expectError(a.do("GET", "/v1/jobs?group=c17", ""), 403, fsm.CodeForbidden) })
 	a.expectError(a.do("GET", "/v1/jobs?queue=missing", ""), 404, fsm.CodeQueueNotFound)
-	if polls := usersOf(a.server.polls); polls != 0 {
+	if polls := usersOf(a.server.polls.Quota); polls != 0 {
 		t.Errorf("%d callers still have a poll", polls)
 	}
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // stranger registers without a credential, and returns an access token.
-func (a *api) stranger(name string) (token string) {
+func (a *testAPI) stranger(name string) (token string) {
 	a.t.Helper()
 	account := `{"username":"` + name + `","password":"12345678"}`
 	a.as("", func() {

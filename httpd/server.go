@@ -17,6 +17,12 @@ import (
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/history"
+	"github.com/fastqueue/fastqueue/httpd/internal/api"
+	"github.com/fastqueue/fastqueue/httpd/internal/api/access"
+	clusterapi "github.com/fastqueue/fastqueue/httpd/internal/api/cluster"
+	"github.com/fastqueue/fastqueue/httpd/internal/api/job"
+	"github.com/fastqueue/fastqueue/httpd/internal/api/queue"
+	"github.com/fastqueue/fastqueue/httpd/internal/api/schedule"
 	"github.com/fastqueue/fastqueue/httpd/internal/cert"
 	"github.com/fastqueue/fastqueue/httpd/internal/metrics"
 	"github.com/fastqueue/fastqueue/httpd/internal/quota"
@@ -45,6 +51,20 @@ type Config struct {
 	Metrics      *Metrics                                                 // each server needs its own; nil: new ones in a new registry
 	QueueMetrics func(match func(queue string) bool) prometheus.Collector // for /metrics?queue=GLOB; nil: none
 	MetricsOpen  bool                                                     // /metrics needs no credential
+}
+
+// Registration is who can create users without the credential of an admin.
+type Registration int
+
+const (
+	RegistrationClosed Registration = iota // nobody
+	RegistrationLocal                      // clients on this machine
+	RegistrationOpen                       // everyone who can reach this node
+)
+
+// isOpenTo reports whether a request needs no credential to create a user.
+func (g Registration) isOpenTo(r *api.Request) bool {
+	return g == RegistrationOpen || g == RegistrationLocal && auth.IsLocal(r.HTTP)
 }
 
 // TLSFiles are the paths of PEM files.
@@ -84,26 +104,28 @@ type Server struct {
 	buffers   wire.Buffers
 	bodies    *quota.Quota // bytes
 	responses *quota.ResponseBudget
-	polls     *quota.Quota // long polls, subscriptions, and reads of users
+	polls     api.Polls
 	streams   *stream.Hub
+	reserve   reserve
 
-	// connections counts streams and the requests in polls together, because one caller's streams
-	// and another's long polls could otherwise fill the node.
-	connections *quota.Quota
-	reserve     reserve
-
-	longLists    *quota.Quota // for one list of more than one page at a time
+	longLists    api.Lists
 	consolePages *quota.Quota // that are being rendered
-	actions      map[string]handler
+
+	// The handlers of the routes:
+	jobs      job.Handlers
+	queues    queue.Handlers
+	schedules schedule.Handlers
+	access    access.Handlers
+	cluster   clusterapi.Handlers
+	actions   map[string]handler
 
 	standby      bool
 	registration Registration
 	crossOrigin  http.CrossOriginProtection // rejects writes by web pages of other origins
 
 	// Rate limits for log messages:
-	wrongPasswords cluster.LogLimit
-	rejections     cluster.LogLimit // requests that the cluster or this node could not handle
-	faults         cluster.LogLimit // internal errors
+	rejections cluster.LogLimit // requests that the cluster or this node could not handle
+	faults     cluster.LogLimit // internal errors
 
 	certificate *Certificate
 	plainHTTP   bool
@@ -121,16 +143,17 @@ type Server struct {
 }
 
 // New returns a server that Open starts.
-func New(cfg Config, node Node) *Server { return newServer(cfg, node, routes()) }
+func New(cfg Config, node Node) *Server { return newServer(cfg, node, routes) }
 
-func newServer(cfg Config, node Node, table []route) *Server {
+func newServer(cfg Config, node Node, routesOf func(*Server) []route) *Server {
 	s := &Server{node: node, logger: cfg.Logger, auth: cfg.Auth, addr: cfg.Addr,
-		testNode: cfg.TestNode, actions: handlersOf(actions()), failed: make(chan error, 1)}
+		testNode: cfg.TestNode, failed: make(chan error, 1)}
 	s.registration, s.limits, s.standby = cfg.Registration, cfg.Limits.orDefaults(), cfg.Standby
 	s.certificate, s.plainHTTP = cfg.Certificate, cfg.PlainHTTP
-	s.bodies, s.polls = quota.New(s.limits.BodyBytes), quota.New(int64(s.limits.Connections))
-	s.connections, s.reserve = quota.NewWhole(int64(s.limits.Connections)), newReserve(s.limits)
-	s.longLists, s.scraping = quota.New(quota.Turns), quota.New(quota.Turns)
+	s.bodies, s.reserve = quota.New(s.limits.BodyBytes), newReserve(s.limits)
+	connections := int64(s.limits.Connections)
+	s.polls = api.Polls{Quota: quota.New(connections), Connections: quota.NewWhole(connections)}
+	s.longLists, s.scraping = api.Lists{Quota: quota.New(quota.Turns)}, quota.New(quota.Turns)
 	s.consolePages = quota.New(maxConsolePages)
 	s.responses = quota.NewResponseBudget(s.limits.ResponseBytes)
 	if cfg.Metrics == nil {
@@ -141,13 +164,16 @@ func newServer(cfg Config, node Node, table []route) *Server {
 		s.logger = hclog.NewNullLogger()
 	}
 	s.rejections.PerSecond = 1
+	s.setUpHandlers()
 	s.streams = stream.NewHub(s.streamOptions())
 	s.node.ServeWorkers(s.streams.Workers)
-	s.shareCallers()
-	api := s.engine(table, (*Server).unknownPath)
+	s.metrics.Callers.WatchPolls(s.polls.UsedBy)
+	s.cluster.ShareCallers()
+	table := routesOf(s)
+	router := s.engine(table, s.unknownPath)
 	serving := port.Config{
-		Handler:     api,
-		WhenFull:    admitOperators(api, s.engine(healthRoutes(table), (*Server).tooManyConnections)),
+		Handler:     router,
+		WhenFull:    admitOperators(router, s.engine(healthRoutes(table), s.tooManyConnections)),
 		Logger:      s.logger,
 		ReadHeader:  s.limits.ReadHeader,
 		Read:        s.limits.Read,
@@ -163,6 +189,24 @@ func newServer(cfg Config, node Node, table []route) *Server {
 	}
 	s.http = port.New(serving)
 	return s
+}
+
+// setUpHandlers gives each group of handlers what it uses.
+func (s *Server) setUpHandlers() {
+	s.jobs = job.Handlers{
+		Node: s.node, Auth: s.auth, Logger: s.logger, Metrics: s.metrics,
+		Responses: s.responses, Polls: s.polls, Lists: s.longLists,
+	}
+	s.queues = queue.Handlers{Node: s.node, Schedules: &s.schedules, Lists: s.longLists}
+	s.schedules = schedule.Handlers{Clock: s.node, Metrics: s.metrics, Lists: s.longLists}
+	s.access = access.Handlers{
+		Clock: s.node, Auth: s.auth, Logger: s.logger, Metrics: s.metrics, Lists: s.longLists,
+		IsRegistrationOpen: func(r *api.Request) bool { return s.registration.isOpenTo(r) },
+	}
+	s.cluster = clusterapi.Handlers{
+		Node: s.node, TestNode: s.testNode, Callers: s.metrics.Callers, Lists: s.longLists,
+	}
+	s.actions = handlersOf(actions(s))
 }
 
 // Open starts to listen. It returns an error if the port is in use.
@@ -201,6 +245,14 @@ func (s *Server) Close(ctx context.Context) error {
 		err = errors.Join(err, closeErr)
 	}
 	return fmt.Errorf("http shutdown: %w", err)
+}
+
+// realTime returns the time of the node without what a test has skipped.
+func (s *Server) realTime() time.Time {
+	if s.testNode != nil {
+		return s.testNode.Now()
+	}
+	return s.node.Now()
 }
 
 // Node is the part of this node's cluster member that needs no caller. Commands and queries go

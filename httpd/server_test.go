@@ -16,7 +16,7 @@ import (
 // open starts a server on a free port.
 func open(t *testing.T, n *fakeNode) *Server {
 	t.Helper()
-	s := serverFor(Config{Addr: "127.0.0.1:0"}, n, routes())
+	s := serverFor(Config{Addr: "127.0.0.1:0"}, n, routes)
 	if err := s.Open(); err != nil {
 		t.Fatal(err)
 	}
@@ -54,13 +54,13 @@ func TestBusyPortIsAnError(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	if err := serverFor(Config{Addr: l.Addr().String()}, newFakeNode(), routes()).Open(); err == nil || !strings.Contains(err.Error(), "http listener") {
+	if err := serverFor(Config{Addr: l.Addr().String()}, newFakeNode(), routes).Open(); err == nil || !strings.Contains(err.Error(), "http listener") {
 		t.Fatalf("Open: %v", err)
 	}
 }
 
 // waiting opens a server with a long poll in progress, and returns a function that ends it.
-func waiting(t *testing.T) (a *api, status chan string, release func()) {
+func waiting(t *testing.T) (a *testAPI, status chan string, release func()) {
 	t.Helper()
 	a = newAPI(t)
 	a.server.addr = "127.0.0.1:0"
@@ -120,7 +120,7 @@ func TestCloseStopsWithItsContext(t *testing.T) {
 }
 
 // overTheWire sends a message request on a new connection and returns the status line.
-func (a *api) overTheWire(body string) string {
+func (a *testAPI) overTheWire(body string) string {
 	conn, err := net.Dial("tcp", a.server.Addr().String())
 	if err != nil {
 		return err.Error()

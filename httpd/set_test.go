@@ -9,7 +9,7 @@ import (
 )
 
 // newSetAPI returns a server with the queue q, and the set s whose message goes to the queue end.
-func newSetAPI(t *testing.T) *api {
+func newSetAPI(t *testing.T) *testAPI {
 	t.Helper()
 	a := newQueueAPI(t, "")
 	a.must("POST", "/v1/queues", `{"name":"end","max_length":1}`)
@@ -19,7 +19,7 @@ func newSetAPI(t *testing.T) *api {
 	return a
 }
 
-func (a *api) showsSet(fields string) reply {
+func (a *testAPI) showsSet(fields string) reply {
 	a.t.Helper()
 	return a.shows(a.do("GET", "/v1/sets/s", ""), "{"+fields+"}")
 }

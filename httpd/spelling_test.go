@@ -13,7 +13,7 @@ import (
 )
 
 // wantIn sends a request and looks for texts in its response.
-func (a *api) wantIn(method, path, body string, status int, texts ...string) reply {
+func (a *testAPI) wantIn(method, path, body string, status int, texts ...string) reply {
 	a.t.Helper()
 	r := a.do(method, path, body)
 	for _, text := range texts {

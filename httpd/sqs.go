@@ -9,6 +9,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/api"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/sqs"
 )
@@ -28,28 +29,28 @@ func isSQS(r *http.Request) bool {
 	return isPost && (isForm || r.Header.Get(sqs.TargetHeader) != "") || (isPost || r.Method == http.MethodGet) && r.URL.Query().Has("Action")
 }
 
-func sqsRoute() *route {
-	return &route{path: sqsPath, access: signed, kind: write, handler: (*Server).serveSQS}
+func sqsRoute(s *Server) *route {
+	return &route{path: sqsPath, access: signed, kind: write, handler: s.serveSQS}
 }
 
 // serveSQS carries out a request of an SQS client.
-func (s *Server) serveSQS(ctx context.Context, r *request) (any, error) {
+func (s *Server) serveSQS(ctx context.Context, r *api.Request) (any, error) {
 	keys, err := s.auth.Keys(ctx)
 	if err != nil {
 		return nil, err
 	}
 	in := s.sqsRequest(r)
-	in.Body, in.ReceiptKey, in.Caller = r.body, keys.GetReceiptKey(), &sqsCaller{s, r}
-	if r.signature != nil {
-		in.Region = r.signature.Region
+	in.Body, in.ReceiptKey, in.Caller = r.Body, keys.GetReceiptKey(), &sqsCaller{s, r}
+	if r.Signature != nil {
+		in.Region = r.Signature.Region
 	}
 	out := sqs.Serve(ctx, in)
-	r.action = in.Action
+	r.Action = in.Action
 	return out, nil
 }
 
-func (s *Server) sqsRequest(r *request) *sqs.Request {
-	return &sqs.Request{HTTP: r.http, ID: r.id, Address: addressOf(r.http), Explain: statusAndText}
+func (s *Server) sqsRequest(r *api.Request) *sqs.Request {
+	return &sqs.Request{HTTP: r.HTTP, ID: r.ID, Address: addressOf(r.HTTP), Explain: statusAndText}
 }
 
 // addressOf returns the scheme and the host under which the client sees this node.
@@ -65,7 +66,7 @@ func statusAndText(e *fsm.Error) (int, string) {
 	return status, text
 }
 
-func (s *Server) replySQS(w http.ResponseWriter, r *request, out sqs.Response) (response, error) {
+func (s *Server) replySQS(w http.ResponseWriter, r *api.Request, out sqs.Response) (response, error) {
 	for name, value := range out.Header {
 		w.Header()[name] = []string{value}
 	}
@@ -77,13 +78,13 @@ func (s *Server) replySQS(w http.ResponseWriter, r *request, out sqs.Response) (
 // sqsCaller carries out the commands of an SQS request.
 type sqsCaller struct {
 	s *Server
-	r *request
+	r *api.Request
 }
 
 func (c *sqsCaller) Propose(ctx context.Context, command *fsmpb.Command) (*fsmpb.Result, error) {
-	result, err := c.r.caller.Propose(ctx, command)
+	result, err := c.r.Caller.Propose(ctx, command)
 	if err == nil {
-		c.r.noteSent(result.GetSend())
+		c.r.NoteSent(result.GetSend())
 		c.s.metrics.Sent.Add(float64(result.GetSend().GetStored()))
 		c.s.metrics.DeletedMessages(result.GetDelete().GetErrors())
 	}
@@ -91,21 +92,21 @@ func (c *sqsCaller) Propose(ctx context.Context, command *fsmpb.Command) (*fsmpb
 }
 
 func (c *sqsCaller) Read(ctx context.Context, query *fsmpb.Query) (*fsmpb.QueryResult, error) {
-	return c.r.caller.Read(ctx, query)
+	return c.r.Caller.Read(ctx, query)
 }
 
 func (c *sqsCaller) Receive(_ context.Context, command *fsmpb.Command, wait time.Duration) (*fsmpb.ReceiveResult, error) {
 	if wait < 0 {
 		wait = c.s.node.WaitTime(command.GetReceiveMessage().GetQueue())
 	}
-	received, err := c.s.receive(c.r, command, wait)
+	received, err := c.s.jobs.Receive(c.r, command, wait)
 	if err != nil {
 		return nil, err
 	}
-	if err := c.s.reserveResponse(c.r, received, nil); err != nil {
+	if err := c.s.jobs.ReserveResponse(c.r, received, nil); err != nil {
 		return nil, err
 	}
-	c.r.received = received
+	c.r.Received = received
 	c.s.metrics.Delivered(received.GetDeliveries())
 	return received, nil
 }

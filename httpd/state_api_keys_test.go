@@ -15,7 +15,7 @@ import (
 )
 
 // createKey creates an API key for the current caller and returns its ID and text.
-func (a *api) createKey(name string) (id, key string) {
+func (a *testAPI) createKey(name string) (id, key string) {
 	a.t.Helper()
 	r := a.must("POST", "/v1/auth/api-keys", `{"can":["manage *"],"name":"`+name+`"}`)
 	return r.text("id"), r.text("key")
@@ -112,7 +112,7 @@ func TestAPIKeysOutliveTheirCreator(t *testing.T) {
 func TestPasswordsAreHashedOnlyForAdmins(t *testing.T) {
 	a := newStateAPI(t)
 	_, key := a.createKey("ops")
-	a.server.auth = auth.New(auth.Config{Hasher: &auth.Hasher{}}, a.server.node.(testNode)) // this hasher blocks, so a request that hashes times out
+	setAuth(a.server, auth.New(auth.Config{Hasher: &auth.Hasher{}}, a.server.node.(testNode))) // this hasher blocks, so a request that hashes times out
 	a.as(key, func() {
 		a.expectError(a.do("POST", "/v1/auth/reset-password", `{"username":"admin","new_password":"better horse"}`), 403, fsm.CodeForbidden)
 		a.expectError(a.do("POST", "/v1/auth/register", `{"username":"eve","password":"better horse","can":["admin"]}`), 403, fsm.CodeForbidden)
@@ -183,7 +183,7 @@ func TestCredentialsWorkWithoutALeader(t *testing.T) {
 }
 
 // keyNamed returns the ID of the caller's key with a name.
-func (a *api) keyNamed(name string) string {
+func (a *testAPI) keyNamed(name string) string {
 	a.t.Helper()
 	for _, k := range a.must("GET", "/v1/auth/api-keys", "").fields["api_keys"].([]any) {
 		if k := k.(map[string]any); k["name"] == name {
@@ -195,7 +195,7 @@ func (a *api) keyNamed(name string) string {
 }
 
 // adminToken returns a new access token of the admin.
-func (a *api) adminToken() string {
+func (a *testAPI) adminToken() string {
 	return a.tokenFor(&fsmpb.User{Id: 1, Name: "admin", Version: 1})
 }
 

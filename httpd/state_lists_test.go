@@ -10,6 +10,7 @@ import (
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/api"
 )
 
 // laggingNode has an older state than the leader.
@@ -23,7 +24,7 @@ func (n *laggingNode) ReadStale(q *fsmpb.Query) (*fsmpb.QueryResult, error) {
 }
 
 // follow follows the Link headers of a list and returns the items of each page, joined by key.
-func (a *api) follow(path, field, key string) (pages []string) {
+func (a *testAPI) follow(path, field, key string) (pages []string) {
 	a.t.Helper()
 	for path != "" {
 		r := a.must("GET", path, "")
@@ -83,7 +84,7 @@ func TestPages(t *testing.T) {
 // Without a limit, the response has all items, even if they need several queries.
 func TestListsWithoutALimit(t *testing.T) {
 	a := newStateAPI(t)
-	for i := range maxPage + 1 {
+	for i := range api.MaxPage + 1 {
 		result, err := a.server.node.(auth.Cluster).Propose(t.Context(), &fsmpb.Command{
 			Principal: &fsmpb.Principal{Name: "admin", User: 1, Version: 1},
 			Op:        &fsmpb.Command_CreateQueue{CreateQueue: &fsmpb.CreateQueue{Name: fmt.Sprintf("q%04d", i), Settings: &fsmpb.QueueSettings{}}},
@@ -93,11 +94,11 @@ func TestListsWithoutALimit(t *testing.T) {
 		}
 	}
 	r := a.must("GET", "/v1/queues", "")
-	if n := len(r.fields["queues"].([]any)); n != maxPage+1 || r.header.Get("Link") != "" {
+	if n := len(r.fields["queues"].([]any)); n != api.MaxPage+1 || r.header.Get("Link") != "" {
 		t.Errorf("%d queues, Link %q", n, r.header.Get("Link"))
 	}
 	first := a.must("GET", "/v1/queues?limit=1000", "")
-	if n := len(first.fields["queues"].([]any)); n != maxPage || first.header.Get("Link") == "" {
+	if n := len(first.fields["queues"].([]any)); n != api.MaxPage || first.header.Get("Link") == "" {
 		t.Errorf("%d queues in a page, Link %q", n, first.header.Get("Link"))
 	}
 }

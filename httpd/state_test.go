@@ -29,17 +29,17 @@ type stateNode struct {
 }
 
 // newStateAPI is newAPI with a stateNode. The caller is its admin.
-func newStateAPI(t *testing.T) *api {
+func newStateAPI(t *testing.T) *testAPI {
 	t.Helper()
 	return newStateAPIWith(t, Config{})
 }
 
-func newStateAPIWith(t *testing.T, cfg Config) *api {
+func newStateAPIWith(t *testing.T, cfg Config) *testAPI {
 	t.Helper()
 	return newStateAPIAt(t, cfg, fsm.MaxLevel)
 }
 
-func newStateAPIAt(t *testing.T, cfg Config, level uint32) *api {
+func newStateAPIAt(t *testing.T, cfg Config, level uint32) *testAPI {
 	t.Helper()
 	f, err := fsm.Open("state", fsm.Options{FS: vfs.NewMem(), Fatal: func(err error) { t.Fatal(err) }})
 	if err != nil {
@@ -47,7 +47,7 @@ func newStateAPIAt(t *testing.T, cfg Config, level uint32) *api {
 	}
 	fake := newFakeNode()
 	n := &stateNode{fakeNode: fake, fsm: f, used: make(chan uint64, 100)}
-	a := &api{t: t, node: fake, server: serverFor(cfg, n, routes())}
+	a := &testAPI{t: t, node: fake, server: serverFor(cfg, n, routes)}
 	a.server.registration = RegistrationOpen
 	if _, err := n.Propose(t.Context(), &fsmpb.Command{Op: &fsmpb.Command_InitCluster{InitCluster: &fsmpb.InitCluster{
 		Cluster: &fsmpb.Cluster{Level: level, Id: "c"}, Keys: fake.keys, AdminName: "admin", Member: &fsmpb.Member{Id: "n", MinLevel: fsm.MinLevel, MaxLevel: fsm.MaxLevel},
@@ -59,7 +59,7 @@ func newStateAPIAt(t *testing.T, cfg Config, level uint32) *api {
 }
 
 // followKeys gives the node the current keys, and the admin a new token.
-func (a *api) followKeys() {
+func (a *testAPI) followKeys() {
 	a.node.keys = a.server.node.(*stateNode).fsm.Keys()
 	a.node.leader = a.node.keys
 	a.token = a.adminToken()

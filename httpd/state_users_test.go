@@ -13,7 +13,7 @@ import (
 )
 
 // as runs do with another access token or API key.
-func (a *api) as(credential string, do func()) {
+func (a *testAPI) as(credential string, do func()) {
 	usual := a.token
 	a.token = credential
 	defer func() { a.token = usual }()
@@ -21,7 +21,7 @@ func (a *api) as(credential string, do func()) {
 }
 
 // user creates a user without hashing a password and returns an access token. The default is the right to manage all queues.
-func (a *api) user(name string, rights ...string) (token string) {
+func (a *testAPI) user(name string, rights ...string) (token string) {
 	a.t.Helper()
 	if len(rights) == 0 {
 		rights = []string{"manage *"}
@@ -203,7 +203,7 @@ func TestResetPassword(t *testing.T) {
 func TestResetPasswordWithTheLocalSecret(t *testing.T) {
 	box := &secretBox{"s"}
 	a := newStateAPI(t)
-	a.server.auth = auth.New(auth.Config{LocalSecret: box}, a.server.node.(testNode))
+	setAuth(a.server, auth.New(auth.Config{LocalSecret: box}, a.server.node.(testNode)))
 	resetAt := func(host, secret, body, remote string, header ...string) reply {
 		r := httptest.NewRequest("POST", "/v1/auth/reset-password", strings.NewReader(body))
 		r.Header.Set("Authorization", "Local "+secret)

@@ -20,7 +20,7 @@ const (
 
 // checkout is a job in the queue q, whose worker knows rollbacks.
 type checkout struct {
-	*api
+	*testAPI
 	id, receipt string
 	features    string // of its worker
 }
@@ -30,11 +30,11 @@ func newCheckout(t *testing.T) *checkout {
 	return startCheckout(newQueueAPI(t, ""))
 }
 
-func startCheckout(a *api) *checkout {
+func startCheckout(a *testAPI) *checkout {
 	a.t.Helper()
 	a.must("PATCH", "/v1/queues/q", `{"keep_finished":600}`)
 	a.must("POST", "/v1/queues", `{"name":"refunds"}`)
-	c := &checkout{api: a, id: a.sendUnique("x", "ignore"), features: editionFeatures}
+	c := &checkout{testAPI: a, id: a.sendUnique("x", "ignore"), features: editionFeatures}
 	c.receive()
 	return c
 }

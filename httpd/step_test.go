@@ -13,12 +13,12 @@ import (
 	"github.com/fastqueue/fastqueue/fsm"
 )
 
-func (a *api) saveStep(receipt, step string) reply {
+func (a *testAPI) saveStep(receipt, step string) reply {
 	a.t.Helper()
 	return a.action("q", "ChangeMessageVisibility", `"ReceiptHandle":%q,"VisibilityTimeout":60,"Step":{%s}`, receipt, step)
 }
 
-func (a *api) beginWait(receipt, wait, more string) reply {
+func (a *testAPI) beginWait(receipt, wait, more string) reply {
 	a.t.Helper()
 	return a.action("q", "ReturnMessage", `"ReceiptHandle":%q,"Wait":{%s}%s`, receipt, wait, more)
 }

@@ -128,10 +128,10 @@ func (r *rig) lostRights() {
 }
 
 func (r *rig) expiredToken() {
-	r.server.auth = auth.New(auth.Config{}, r.node.Node) // with the right clock, so the handshake works however long it takes
+	setAuth(r.server, auth.New(auth.Config{}, r.node.Node)) // with the right clock, so the handshake works however long it takes
 	r.node.ahead.Store(int64(time.Hour))
 	r.dial().expectClose(4401, "token_expired: ")
-	r.server.auth = auth.New(auth.Config{}, r.node)
+	setAuth(r.server, auth.New(auth.Config{}, r.node))
 	r.expectHandshake(401, "token_expired")
 }
 

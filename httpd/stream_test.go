@@ -111,7 +111,7 @@ func runOnRealNode(t *testing.T, tests []rigTest) {
 	node, token := startRealNode(t), ""
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			r := &rig{api: &api{t: t, token: token, undocumented: true}, t: t, node: &hinderedNode{Node: node}}
+			r := &rig{testAPI: &testAPI{t: t, token: token, undocumented: true}, t: t, node: &hinderedNode{Node: node}}
 			r.serve(Config{})
 			if token == "" {
 				token = r.must("POST", "/v1/auth/login", streamLogin).text("access_token")
@@ -254,7 +254,7 @@ func (n *hinderedNode) Read(ctx context.Context, q *fsmpb.Query) (*fsmpb.QueryRe
 
 // rig is a server of the real node, with the token of an admin.
 type rig struct {
-	*api
+	*testAPI
 	t     *testing.T
 	node  *hinderedNode
 	queue string
@@ -263,7 +263,7 @@ type rig struct {
 // serve opens another server and uses it from now on. After the test, its streams must have left nothing behind.
 func (r *rig) serve(cfg Config) {
 	cfg.Addr = "127.0.0.1:0"
-	s := serverFor(cfg, r.node, routes())
+	s := serverFor(cfg, r.node, routes)
 	noError(r.t, s.Open())
 	isFirst := r.server == nil
 	r.server = s
@@ -272,7 +272,7 @@ func (r *rig) serve(cfg Config) {
 		go func() { closed <- s.Close(context.Background()) }()
 		r.until("the end of Close", func() bool { return len(closed) == 1 })
 		noError(r.t, <-closed)
-		for name, q := range map[string]*quota.Quota{"bodies": s.bodies, "polls": s.polls, "streams": s.streams.Places, "small": s.responses.Small, "large": s.responses.Large} {
+		for name, q := range map[string]*quota.Quota{"bodies": s.bodies, "polls": s.polls.Quota, "streams": s.streams.Places, "small": s.responses.Small, "large": s.responses.Large} {
 			r.until("the release of "+name, func() bool { return usersOf(q) == 0 })
 		}
 		r.until("gauges of 0", func() bool {

@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/fsm"
-	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 )
 
@@ -76,8 +75,5 @@ func TestFilterOfTask(t *testing.T) {
 	}
 	if r := a.must("GET", "/v1/tasks", ""); !strings.Contains(r.body, `"filter":`+filter) {
 		t.Errorf("%s lacks the filter %s", r.body, filter)
-	}
-	if got := viewOfTask(&fsmpb.Task{Create: &fsmpb.CreateTask{Filter: &fsmpb.MessageFilter{State: fsmpb.MessageState_READY.Enum()}}}); got.Filter.State != "ready" || got.Action != "delete" {
-		t.Errorf("%+v", got)
 	}
 }

@@ -106,7 +106,7 @@ func writeTLSFiles(t *testing.T, f TLSFiles, c tls.Certificate) {
 
 // serveTLS serves the API with a certificate of the authority. If clients is not nil, other machines
 // need a certificate of that authority.
-func serveTLS(t *testing.T, a, clients *authority, cfg Config) (*api, *servedCertificate) {
+func serveTLS(t *testing.T, a, clients *authority, cfg Config) (*testAPI, *servedCertificate) {
 	t.Helper()
 	files := filesIn(t.TempDir())
 	writeTLSFiles(t, files, a.issue(time.Now().Add(time.Hour)))
@@ -126,7 +126,7 @@ func serveTLS(t *testing.T, a, clients *authority, cfg Config) (*api, *servedCer
 	}
 	api := newAPI(t)
 	cfg.Addr, cfg.Certificate = "127.0.0.1:0", &c.Certificate
-	api.server = serverFor(cfg, api.node, routes())
+	api.server = serverFor(cfg, api.node, routes)
 	if err := api.server.Open(); err != nil {
 		t.Fatal(err)
 	}
@@ -142,7 +142,7 @@ func serveTLS(t *testing.T, a, clients *authority, cfg Config) (*api, *servedCer
 
 // get sends a request on a new connection. The server takes it for one of another machine if host is
 // not local.
-func (a *api) get(path, host string, config *tls.Config) (status int, body string, err error) {
+func (a *testAPI) get(path, host string, config *tls.Config) (status int, body string, err error) {
 	a.t.Helper()
 	url := "http://" + a.server.Addr().String() + path
 	if config != nil {
@@ -170,7 +170,7 @@ func TestOtherMachinesNeedHTTPS(t *testing.T) {
 	open, _ := serveTLS(t, authority, nil, Config{MetricsOpen: true})
 	for _, test := range []struct {
 		name       string
-		api        *api
+		api        *testAPI
 		path, host string
 		config     *tls.Config
 		status     int

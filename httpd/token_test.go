@@ -17,7 +17,7 @@ import (
 const bobsCredentials = `{"username":"bob","password":"correct horse"}`
 
 // register creates the user bob with a request.
-func register(t *testing.T) *api {
+func register(t *testing.T) *testAPI {
 	t.Helper()
 	a := newAPI(t)
 	a.token = ""
@@ -26,7 +26,7 @@ func register(t *testing.T) *api {
 }
 
 // login returns bob's tokens.
-func (a *api) login() reply {
+func (a *testAPI) login() reply {
 	a.t.Helper()
 	return a.must("POST", "/v1/auth/login", bobsCredentials)
 }

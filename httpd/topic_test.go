@@ -16,27 +16,27 @@ import (
 )
 
 // newTopicAPI has the topic t, the paused subscriber all, the subscriber one with room for one message, and the queue q.
-func newTopicAPI(t *testing.T) *api {
+func newTopicAPI(t *testing.T) *testAPI {
 	t.Helper()
 	a := newQueueAPI(t, "")
 	a.createTopic()
 	return a
 }
 
-func (a *api) createTopic() {
+func (a *testAPI) createTopic() {
 	a.t.Helper()
 	a.must("POST", "/v1/queues", `{"name":"t","topic":true}`)
 	a.must("POST", "/v1/queues", `{"name":"all","topics":["t"],"paused":true}`)
 	a.must("POST", "/v1/queues", `{"name":"one","topics":["t","t"],"max_length":1,"max_message_bytes":1024}`)
 }
 
-func (a *api) publish(body string) reply {
+func (a *testAPI) publish(body string) reply {
 	a.t.Helper()
 	return a.action("t", "SendMessage", `"MessageBody":%q`, body)
 }
 
 // withRights returns the API for a new key.
-func (a *api) withRights(rights ...string) *api {
+func (a *testAPI) withRights(rights ...string) *testAPI {
 	other := *a
 	other.token = a.keyWith(rights...)
 	return &other

@@ -8,16 +8,16 @@ import (
 )
 
 // version returns the version of a job of q, or nil.
-func (a *api) version(id string) any {
+func (a *testAPI) version(id string) any {
 	a.t.Helper()
 	return a.action("q", "PeekMessage", `"MessageId":%q`, id).fields["Messages"].([]any)[0].(map[string]any)["Version"]
 }
 
 // versionField returns that field of a peek, with its comma.
-func (a *api) versionField(id string) string { return fmt.Sprintf(`"Version":%q,`, a.version(id)) }
+func (a *testAPI) versionField(id string) string { return fmt.Sprintf(`"Version":%q,`, a.version(id)) }
 
 // seen returns the fields that name a job of q as a peek shows it now.
-func (a *api) seen(id string) string {
+func (a *testAPI) seen(id string) string {
 	a.t.Helper()
 	return fmt.Sprintf(`"MessageId":%q,"IfVersion":%q`, id, a.version(id))
 }

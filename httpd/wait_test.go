@@ -48,7 +48,7 @@ func (r *rig) begin(ctx context.Context, method, path, body string) (response fu
 	r.t.Helper()
 	request := httptest.NewRequestWithContext(ctx, method, path, strings.NewReader(body))
 	request.Header.Set("Authorization", "Bearer "+r.token)
-	server, before, replies := &api{t: r.t, server: r.server, undocumented: ctx != r.t.Context()}, r.node.reads.Load(), make(chan reply, 1)
+	server, before, replies := &testAPI{t: r.t, server: r.server, undocumented: ctx != r.t.Context()}, r.node.reads.Load(), make(chan reply, 1)
 	go func() { replies <- server.send(request) }()
 	r.until("the read", func() bool { return r.node.reads.Load() > before || len(replies) > 0 })
 	return func() reply { return <-replies }
@@ -179,7 +179,7 @@ func (r *rig) resultsOnAStream() {
 // A wait does not delay the end of its stream, and ends with its caller.
 func (r *rig) peeksOfAStreamThatEnds() {
 	id, _ := r.startJob(r.queue, kept)
-	noWaits := func() bool { return usersOf(r.server.polls) == 0 }
+	noWaits := func() bool { return usersOf(r.server.polls.Quota) == 0 }
 	ctx, leave := context.WithCancel(r.t.Context())
 	response := r.begin(ctx, "POST", "/v1/queue/"+r.queue, `{"Action":"PeekMessage","WaitTimeSeconds":20,"MessageId":"`+id+`"}`)
 	leave()
@@ -219,7 +219,7 @@ func (r *rig) numberOfWaits() {
 	}
 	noError(r.t, p.ws.CloseNow())
 	// Each of these waits ends with a read, and later reads must not time out behind them.
-	r.until("the end of the waits", func() bool { return usersOf(r.server.polls) == 0 })
+	r.until("the end of the waits", func() bool { return usersOf(r.server.polls.Quota) == 0 })
 	r.until("a later read", func() bool {
 		return r.action(r.queue, "PeekMessage", `"MessageId":%q`, id).text("code") == ""
 	})

@@ -10,7 +10,7 @@ import (
 )
 
 // receiveCounting receives as a worker that counts tries.
-func (a *api) receiveCounting() reply {
+func (a *testAPI) receiveCounting() reply {
 	a.t.Helper()
 	r := httptest.NewRequest("POST", "/v1/queue/q", strings.NewReader(`{"Action":"ReceiveMessage"}`))
 	r.Header.Set("Authorization", "Bearer "+a.token)

@@ -10,7 +10,7 @@ import (
 )
 
 // from sends a request without a credential from another address, or through proxies.
-func (a *api) from(remote, path, body string, forwardedFor ...string) reply {
+func (a *testAPI) from(remote, path, body string, forwardedFor ...string) reply {
 	a.t.Helper()
 	r := httptest.NewRequest("POST", path, strings.NewReader(body))
 	r.RemoteAddr = remote
@@ -74,7 +74,7 @@ func TestWrongPasswordsOfUnknownUsersAreLimited(t *testing.T) {
 func TestWrongPasswordsBehindAProxy(t *testing.T) {
 	t.Parallel()
 	a := register(t)
-	a.server.auth = auth.New(auth.Config{TrustedProxies: []netip.Prefix{netip.MustParsePrefix("10.0.0.1/32")}}, a.node)
+	setAuth(a.server, auth.New(auth.Config{TrustedProxies: []netip.Prefix{netip.MustParsePrefix("10.0.0.1/32")}}, a.node))
 	const proxy = "10.0.0.1:80"
 	for i := range auth.MaxWrongPasswords {
 		claimed := netip.AddrFrom4([4]byte{198, 51, 100, byte(i)}).String()

@@ -30,12 +30,17 @@ go list -f '{{$p := .ImportPath}}{{range .Imports}}{{$p}} {{.}}{{"\n"}}{{end}}' 
       commands["node"] = "relay"
       commands["dev"] = "node relay"
 
-      # package below httpd/internal -> the others there that it may import
+      # package below httpd/internal -> the others below httpd that it may import
       parts["apierror"] = parts["cert"] = parts["quota"] = parts["sample"] = parts["streamtest"] = parts["traffic"] = ""
       parts["decode"] = "apierror"
       parts["metrics"] = "apierror traffic"
       parts["wire"] = "apierror decode quota"
       parts["stream"] = "apierror decode metrics quota traffic wire"
+      parts["api"] = "apierror decode quota wire"
+      parts["api/access"] = parts["api/schedule"] = "api apierror decode metrics wire"
+      parts["api/cluster"] = "api apierror decode traffic wire"
+      parts["api/job"] = "api apierror decode metrics quota sample wire"
+      parts["api/queue"] = "api api/schedule apierror console decode plan wire"
 
       # package below client/internal -> the others there that it may import
       hidden["apphook"] = hidden["batchcall"] = hidden["dryrun"] = hidden["joboutput"] = hidden["jsoncheck"] = hidden["retry"] = ""
@@ -74,7 +79,7 @@ go list -f '{{$p := .ImportPath}}{{range .Imports}}{{$p}} {{.}}{{"\n"}}{{end}}' 
         if (!(part in parts)) reject(from " has no rule in scripts/imports.sh")
         else if (index($2, module "/httpd") == 1) {
           to = $2
-          sub(".*/httpd/internal/", "", to)
+          sub(".*/httpd/(internal/)?", "", to)
           if (index(" " parts[part] " ", " " to " ") == 0) reject($1 " must not import " $2)
         }
       }

@@ -186,17 +186,17 @@ func limitValues(t *testing.T) (values map[string]int64, public []string) {
 	values["MaxJoinKeySeconds"] *= figureUnits["s"]
 	values["MaxQuotas"] = fsm.MaxQuotas
 	for path, names := range map[string]string{
-		"httpd/backup.go":                       "downloadChunk",
-		"httpd/internal/wire/body.go":           "MaxBodyBytes MaxSmallBodyBytes MaxPublicBodyBytes MaxBodyFields",
-		"httpd/cluster.go":                      "operateTime",
-		"httpd/deployment.go":                   "maxDeclaredValues",
-		"httpd/limits.go":                       "ownFiles",
-		"httpd/port/header.go":                  "maxHeaderLines maxLargeHeaders smallHeader",
-		"httpd/internal/wire/value.go":          "RequestTime",
-		"httpd/internal/stream/frame.go":        "MaxFrameOperations",
-		"httpd/internal/stream/hub.go":          "minSessionBytes",
-		"httpd/internal/stream/subscription.go": "maxSubscriptions",
-		"cluster/replica/coalesce.go":           "maxQueuedBytes",
+		"httpd/internal/api/cluster/backup.go":   "downloadChunk",
+		"httpd/internal/wire/body.go":            "MaxBodyBytes MaxSmallBodyBytes MaxPublicBodyBytes MaxBodyFields",
+		"httpd/internal/api/cluster/cluster.go":  "operateTime",
+		"httpd/internal/api/queue/deployment.go": "maxDeclaredValues",
+		"httpd/limits.go":                        "ownFiles",
+		"httpd/port/header.go":                   "maxHeaderLines maxLargeHeaders smallHeader",
+		"httpd/internal/wire/value.go":           "RequestTime",
+		"httpd/internal/stream/frame.go":         "MaxFrameOperations",
+		"httpd/internal/stream/hub.go":           "minSessionBytes",
+		"httpd/internal/stream/subscription.go":  "maxSubscriptions",
+		"cluster/replica/coalesce.go":            "maxQueuedBytes",
 	} {
 		constants := fixture.ConstantsOf(t, path)
 		for name := range strings.FieldsSeq(names) {
