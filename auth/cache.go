@@ -2,10 +2,11 @@ package auth
 
 import (
 	"bytes"
-	"container/list"
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/hashicorp/golang-lru/v2/simplelru"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
@@ -18,20 +19,18 @@ const (
 // tokenCache stores the claims of valid access tokens, so that each signature is checked only once.
 // It is emptied when the signing keys change. mu guards all fields.
 type tokenCache struct {
-	mu      sync.Mutex
-	size    int
-	keys    []Key                    // that signed the entries
-	entries map[string]*list.Element // of cachedToken, by the token's text
-	recent  *list.List               // the most recently used first
+	mu     sync.Mutex
+	keys   []Key                          // that signed the tokens
+	recent *simplelru.LRU[string, Claims] // by the token's text
 }
 
-type cachedToken struct {
-	text   string
-	claims Claims
-}
-
+// newTokenCache returns an empty cache. size must be positive.
 func newTokenCache(size int) *tokenCache {
-	return &tokenCache{size: size, entries: make(map[string]*list.Element), recent: list.New()}
+	recent, err := simplelru.NewLRU[string, Claims](size, nil)
+	if err != nil {
+		panic(err)
+	}
+	return &tokenCache{recent: recent}
 }
 
 // get returns the claims of a token that is valid with these keys and has not expired.
@@ -41,16 +40,11 @@ func (c *tokenCache) get(keys *fsmpb.Keys, text string, now time.Time) (Claims, 
 	if !sameKeys(c.keys, keys) {
 		return Claims{}, false
 	}
-	e, ok := c.entries[text]
-	if !ok {
+	// Unlike Get, Peek does not count as a use, so retries do not keep an expired token in the cache.
+	if claims, ok := c.recent.Peek(text); !ok || !now.Before(claims.Expires) {
 		return Claims{}, false
 	}
-	t := e.Value.(*cachedToken)
-	if !now.Before(t.claims.Expires) {
-		return Claims{}, false
-	}
-	c.recent.MoveToFront(e)
-	return t.claims, true
+	return c.recent.Get(text)
 }
 
 // put adds a token that is valid with these keys.
@@ -59,18 +53,11 @@ func (c *tokenCache) put(keys *fsmpb.Keys, text string, claims Claims) {
 	defer c.mu.Unlock()
 	if !sameKeys(c.keys, keys) {
 		c.keys = signingKeys(keys)
-		clear(c.entries)
-		c.recent.Init()
+		c.recent.Purge()
 	}
-	if _, ok := c.entries[text]; ok {
-		return
+	if !c.recent.Contains(text) {
+		c.recent.Add(strings.Clone(text), claims)
 	}
-	if c.recent.Len() >= c.size {
-		oldest := c.recent.Remove(c.recent.Back()).(*cachedToken)
-		delete(c.entries, oldest.text)
-	}
-	text = strings.Clone(text)
-	c.entries[text] = c.recent.PushFront(&cachedToken{text: text, claims: claims})
 }
 
 func sameKeys(have []Key, keys *fsmpb.Keys) bool {

@@ -25,8 +25,8 @@ func TestTokenCacheKeepsRecentTokens(t *testing.T) {
 			t.Errorf("%s: %+v, %v", text, got, ok)
 		}
 	}
-	if len(c.entries) != 3 || c.recent.Len() != 3 {
-		t.Errorf("%d entries, %d in order", len(c.entries), c.recent.Len())
+	if len(c.recent.Keys()) != 3 || c.recent.Len() != 3 {
+		t.Errorf("%d entries, %d in order", len(c.recent.Keys()), c.recent.Len())
 	}
 	if _, ok := c.get(keys, "0", now.Add(time.Minute)); ok {
 		t.Error("an expired token is still good")
@@ -36,8 +36,8 @@ func TestTokenCacheKeepsRecentTokens(t *testing.T) {
 		t.Error("a token is good under other keys")
 	}
 	c.put(changed, "4", Claims{})
-	if len(c.entries) != 1 || c.recent.Len() != 1 {
-		t.Errorf("%d entries, %d in order after the keys changed", len(c.entries), c.recent.Len())
+	if len(c.recent.Keys()) != 1 || c.recent.Len() != 1 {
+		t.Errorf("%d entries, %d in order after the keys changed", len(c.recent.Keys()), c.recent.Len())
 	}
 }
 
