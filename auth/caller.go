@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -160,4 +161,17 @@ func asError(err error, isWrite bool) error {
 	}
 	e.Unknown = e.Unknown && isWrite
 	return &e
+}
+
+// Name returns the name of the user, the API key or the subject. It can read the state of this
+// node, and returns an empty string for an API key or subject that the state does not accept.
+func (c *Caller) Name() string {
+	if c.ID == 0 {
+		return ""
+	}
+	if name := cmp.Or(c.principal.GetName(), c.keyName); name != "" {
+		return name
+	}
+	found, _ := c.auth.readStale(lookup(c.principal, nil)) // an error leaves the name empty
+	return found.GetCaller().GetName()
 }

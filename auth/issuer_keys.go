@@ -2,7 +2,7 @@ package auth
 
 import (
 	"context"
-	"encoding/json"
+	"encoding/json" // not v2, which rejects key sets with duplicate names or invalid UTF-8
 	"errors"
 	"fmt"
 	"net/http"

@@ -1,3 +1,3 @@
 // Package metrics counts messages, errors and credential checks (metrics.go), and the requests of
-// each route (route.go) and caller (caller.go).
+// each route (route.go) and caller.
 package metrics

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"strconv"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
@@ -297,5 +298,16 @@ func (m *Metrics) Delivered(deliveries []*fsmpb.Delivery) {
 		} else if d.GetFirstReceiveMs() > 0 && (d.GetStepCount() == 0 || d.GetDelivery() == 1) { // not after a wait
 			m.timeInQueue.Observe(max(0, float64(d.GetFirstReceiveMs()-d.GetMessage().GetSentMs())/1000))
 		}
+	}
+}
+
+// CountCaller adds to the counts of a caller. Requests without a credential, such as health checks,
+// count for nobody. Only a count of requests can read the state, to find the caller's name.
+func (m *Metrics) CountCaller(by *auth.Caller, more traffic.Counts) {
+	if by.Method == auth.ByNothing || more == (traffic.Counts{}) {
+		return
+	}
+	if m.Callers.Add(by.ID, time.Now(), more) {
+		m.Callers.SetName(by.ID, by.Name(), by.Method == auth.ByAPIKey)
 	}
 }

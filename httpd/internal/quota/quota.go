@@ -4,9 +4,13 @@ import (
 	"container/list"
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/fastqueue/fastqueue/cluster"
+	"github.com/fastqueue/fastqueue/fsm"
 )
 
 // quotaWait is how long a request waits for its part of a quota.
@@ -247,4 +251,28 @@ func (q *Quota) Turn(ctx context.Context, user uint64) (end func(), ok bool) {
 		return nil, false
 	}
 	return func() { q.Release(user, q.MaxPerUser()) }, true
+}
+
+// UsedBy returns how much of the quota a user holds or waits for.
+func (q *Quota) UsedBy(user uint64) int64 {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if u := q.users[user]; u != nil {
+		return u.held + u.wanted
+	}
+	return 0
+}
+
+// HasOthers reports whether another user holds a part of the quota.
+func (q *Quota) HasOthers(user uint64) bool {
+	u := q.enter(user)
+	defer q.leave(user, u)
+	return q.held > u.held
+}
+
+// ConnectionsError is the error for a user whose share of a node's connections is used up.
+func ConnectionsError(connections *Quota) error {
+	return &fsm.Error{Code: cluster.CodeOverloaded, Detail: fmt.Sprintf(
+		"This node has %d connections for streams, long polls and reads, and one user can have three "+
+			"quarters of what the others leave. Retry later or use another node.", connections.Max)}
 }
