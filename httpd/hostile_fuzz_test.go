@@ -16,6 +16,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fastqueue/fastqueue/auth"
+	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
@@ -80,7 +81,7 @@ func (h *hostileAPI) renew(t *testing.T) {
 			panic(err)
 		}
 	}
-	h.testAPI = newStateAPI(t)
+	h.testAPI = openStateAPI(t, Config{}, fsm.MaxLevel)
 	h.node.members = members()
 	h.use(remoteNode{h.server.node.(*stateNode)})
 	h.must("POST", "/v1/queues", `{"name":"q","max_length":20,"visibility_timeout":1}`)

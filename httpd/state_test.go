@@ -2,6 +2,7 @@ package httpd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"sync"
@@ -24,8 +25,9 @@ type stateNode struct {
 	lose error       // replaces the result of an applied command
 	used chan uint64 // gets the ID of an API key when its use is recorded
 
-	applying sync.Mutex // protects index
+	applying sync.Mutex // protects index and isClosed
 	index    uint64
+	isClosed bool
 }
 
 // newStateAPI is newAPI with a stateNode. The caller is its admin.
@@ -40,6 +42,15 @@ func newStateAPIWith(t *testing.T, cfg Config) *testAPI {
 }
 
 func newStateAPIAt(t *testing.T, cfg Config, level uint32) *testAPI {
+	t.Helper()
+	a := openStateAPI(t, cfg, level)
+	n := a.server.node.(*stateNode)
+	t.Cleanup(func() { noError(t, n.close()) })
+	return a
+}
+
+// openStateAPI is newStateAPIAt for a node that outlives the test. The caller closes its state.
+func openStateAPI(t *testing.T, cfg Config, level uint32) *testAPI {
 	t.Helper()
 	f, err := fsm.Open("state", fsm.Options{FS: vfs.NewMem(), Fatal: func(err error) { t.Fatal(err) }})
 	if err != nil {
@@ -56,6 +67,14 @@ func newStateAPIAt(t *testing.T, cfg Config, level uint32) *testAPI {
 	}
 	a.token = a.adminToken()
 	return a
+}
+
+// close frees the memory and the goroutines of the store, which would slow down all later tests.
+func (n *stateNode) close() error {
+	n.applying.Lock()
+	defer n.applying.Unlock()
+	n.isClosed = true
+	return n.fsm.Close()
 }
 
 // followKeys gives the node the current keys, and the admin a new token.
@@ -76,6 +95,9 @@ func (n *stateNode) Propose(_ context.Context, c *fsmpb.Command) (*fsmpb.Result,
 	}
 	n.applying.Lock()
 	defer n.applying.Unlock()
+	if n.isClosed { // the use of an API key is recorded in the background, even after the test
+		return nil, errors.New("the node is closed")
+	}
 	n.index++
 	result := n.fsm.Apply(&raft.Log{Index: n.index, Term: 1, Type: raft.LogCommand, Data: entry}).([]*fsmpb.Result)[0]
 	if use := c.GetRecordKeyUse(); use != nil { // nobody waits for it
