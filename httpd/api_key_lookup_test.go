@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 
 	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/cluster"
@@ -104,27 +105,29 @@ func TestKnownAPIKeysNeedNoLookup(t *testing.T) {
 
 // Only a few lookups run at a time. A new key works as soon as the state of this node has it.
 func TestLookupsAtTheLeaderAreLimited(t *testing.T) {
-	a := newStateAPI(t)
-	a.must("POST", "/v1/queues", `{"name":"q"}`)
-	const atOnce = 4
-	node := &countingNode{testNode: a.server.node.(testNode), asking: make(chan struct{}, atOnce), answers: make(chan struct{})}
-	_, key := a.createKey("ci")
-	a.use(node)
-	var ended sync.WaitGroup
-	for range atOnce {
-		ended.Go(func() {
-			_, _ = a.server.auth.LeaderKeys(t.Context())
-		})
-		<-node.asking
-	}
-	a.as(forgedKey, func() { a.expectError(a.do("POST", "/v1/queue/q", testSend), 503, cluster.CodeOverloaded) })
-	node.behind = node.lookups + 1
-	a.as(key, func() { a.must("POST", "/v1/queue/q", testSend) })
-	if node.questions != atOnce {
-		t.Errorf("%d questions at once", node.questions)
-	}
-	close(node.answers)
-	ended.Wait()
+	synctest.Test(t, func(t *testing.T) {
+		a := newStateAPI(t)
+		a.must("POST", "/v1/queues", `{"name":"q"}`)
+		const atOnce = 4
+		node := &countingNode{testNode: a.server.node.(testNode), asking: make(chan struct{}, atOnce), answers: make(chan struct{})}
+		_, key := a.createKey("ci")
+		a.use(node)
+		var ended sync.WaitGroup
+		for range atOnce {
+			ended.Go(func() {
+				_, _ = a.server.auth.LeaderKeys(t.Context())
+			})
+			<-node.asking
+		}
+		a.as(forgedKey, func() { a.expectError(a.do("POST", "/v1/queue/q", testSend), 503, cluster.CodeOverloaded) })
+		node.behind = node.lookups + 1
+		a.as(key, func() { a.must("POST", "/v1/queue/q", testSend) })
+		if node.questions != atOnce {
+			t.Errorf("%d questions at once", node.questions)
+		}
+		close(node.answers)
+		ended.Wait()
+	})
 }
 
 // This includes routes that must work without a leader.

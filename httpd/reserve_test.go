@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/fastqueue/fastqueue/cluster"
@@ -30,21 +31,23 @@ func TestAdminsAndMetricsHaveABoundedReserve(t *testing.T) {
 		"memory":      func(s *Server) { fillByOthers(s.responses.Small, s.responses.Large) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			a := newStateAPIWith(t, Config{MetricsOpen: true})
-			for i := range 20 { // so that the list needs memory
-				a.must("POST", "/v1/queues", fmt.Sprintf(`{"name":"q%d"}`, i))
-			}
-			const list = "/v1/queues?details=true"
-			bob, reserve := a.user("bob"), a.server.reserve
-			fill(a.server)
-			a.must("GET", list, "")
-			a.must("GET", api.MetricsPath, "")
-			a.as(bob, func() { a.expectError(a.do("GET", list, ""), 503, cluster.CodeOverloaded) })
-			if used := usedOf(reserve.reads) + usedOf(reserve.responses); used != 0 {
-				t.Errorf("%d of the reserve are still held", used)
-			}
-			fillByOthers(reserve.reads, reserve.responses)
-			a.expectError(a.do("GET", list, ""), 503, cluster.CodeOverloaded)
+			synctest.Test(t, func(t *testing.T) {
+				a := newStateAPIWith(t, Config{MetricsOpen: true})
+				for i := range 20 { // so that the list needs memory
+					a.must("POST", "/v1/queues", fmt.Sprintf(`{"name":"q%d"}`, i))
+				}
+				const list = "/v1/queues?details=true"
+				bob, reserve := a.user("bob"), a.server.reserve
+				fill(a.server)
+				a.must("GET", list, "")
+				a.must("GET", api.MetricsPath, "")
+				a.as(bob, func() { a.expectError(a.do("GET", list, ""), 503, cluster.CodeOverloaded) })
+				if used := usedOf(reserve.reads) + usedOf(reserve.responses); used != 0 {
+					t.Errorf("%d of the reserve are still held", used)
+				}
+				fillByOthers(reserve.reads, reserve.responses)
+				a.expectError(a.do("GET", list, ""), 503, cluster.CodeOverloaded)
+			})
 		})
 	}
 }

@@ -153,27 +153,29 @@ func TestSlowReadersAreDisconnected(t *testing.T) {
 
 // The outcome is unknown, because the deletes were applied and the messages were returned.
 func TestOutcomeOfReceivesWithoutMemory(t *testing.T) {
-	a := newStateAPIWith(t, Config{Limits: Limits{ResponseBytes: 32 << 20}})
-	a.must("POST", "/v1/queues", `{"name":"q"}`)
-	a.must("POST", "/v1/queue/q", testSend)
-	first := handle(t, a.must("POST", "/v1/queue/q", `{"Action":"ReceiveMessage"}`))
-	a.must("POST", "/v1/queue/q", `{"Action":"SendMessage","MessageBody":"`+strings.Repeat("x", 100<<10)+`"}`)
-	other := quota.HeldMemory{}
-	if err := a.server.responses.Reserve(t.Context(), 1, &other, 24<<20); err != nil {
-		t.Fatal(err)
-	}
-	receive := `{"Action":"ReceiveMessage","DeleteReceiptHandles":["` + first + `"]}`
-	if r := a.expectError(a.do("POST", "/v1/queue/q", receive), 503, cluster.CodeOverloaded); r.text("outcome") != apierror.OutcomeUnknown {
-		t.Errorf("after a delete: %s", r.body)
-	}
-	if r := a.expectError(a.do("POST", "/v1/queue/q", receive), 503, cluster.CodeOverloaded); r.text("outcome") != apierror.OutcomeNotApplied {
-		t.Errorf("with nothing deleted: %s", r.body)
-	}
-	other.Release()
-	again := a.must("POST", "/v1/queue/q", `{"Action":"ReceiveMessage","SystemAttributeNames":["ApproximateReceiveCount"]}`)
-	if !strings.Contains(again.body, `"ApproximateReceiveCount":"1"`) {
-		t.Errorf("a message that was given back: %s", decode.Clip(again.body[100<<10:]))
-	}
+	synctest.Test(t, func(t *testing.T) {
+		a := newStateAPIWith(t, Config{Limits: Limits{ResponseBytes: 32 << 20}})
+		a.must("POST", "/v1/queues", `{"name":"q"}`)
+		a.must("POST", "/v1/queue/q", testSend)
+		first := handle(t, a.must("POST", "/v1/queue/q", `{"Action":"ReceiveMessage"}`))
+		a.must("POST", "/v1/queue/q", `{"Action":"SendMessage","MessageBody":"`+strings.Repeat("x", 100<<10)+`"}`)
+		other := quota.HeldMemory{}
+		if err := a.server.responses.Reserve(t.Context(), 1, &other, 24<<20); err != nil {
+			t.Fatal(err)
+		}
+		receive := `{"Action":"ReceiveMessage","DeleteReceiptHandles":["` + first + `"]}`
+		if r := a.expectError(a.do("POST", "/v1/queue/q", receive), 503, cluster.CodeOverloaded); r.text("outcome") != apierror.OutcomeUnknown {
+			t.Errorf("after a delete: %s", r.body)
+		}
+		if r := a.expectError(a.do("POST", "/v1/queue/q", receive), 503, cluster.CodeOverloaded); r.text("outcome") != apierror.OutcomeNotApplied {
+			t.Errorf("with nothing deleted: %s", r.body)
+		}
+		other.Release()
+		again := a.must("POST", "/v1/queue/q", `{"Action":"ReceiveMessage","SystemAttributeNames":["ApproximateReceiveCount"]}`)
+		if !strings.Contains(again.body, `"ApproximateReceiveCount":"1"`) {
+			t.Errorf("a message that was given back: %s", decode.Clip(again.body[100<<10:]))
+		}
+	})
 }
 
 // Large lists need memory from the budget.
