@@ -43,12 +43,12 @@ func TestAPIKeyFileIsReadAgain(t *testing.T) {
 	}
 	for _, content := range []string{"first", "\ufeffsecond\r\n", "", "\xff\xfew\x00i\x00d\x00e\x00\n\x00", "replaced"} {
 		write(content)
-		if _, err := c.Caller(t.Context()); err != nil {
+		if _, err := c.Queue(t.Context(), "q"); err != nil {
 			t.Errorf("%q: %v", content, err)
 		}
 	}
 	write("expired")
-	_, err = c.Caller(t.Context())
+	_, err = c.Queue(t.Context(), "q")
 	if e, ok := errors.AsType[*Error](err); !ok || e.Code != "token_expired" {
 		t.Errorf("with an expired token: %v", err)
 	}

@@ -5,7 +5,6 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -15,7 +14,6 @@ import (
 // TestRequestsOfCalls compares method, path, Authorization and body of every call that is not
 // covered elsewhere.
 func TestRequestsOfCalls(t *testing.T) {
-	day := 24 * time.Hour
 	tests := []struct {
 		name   string
 		answer string
@@ -111,40 +109,6 @@ func TestRequestsOfCalls(t *testing.T) {
 			return mustBe(nil, d[0].ReceiveCount() == 3 && d[0].Sent().Equal(time.Unix(1, 0)) && d[0].FirstReceived().IsZero() &&
 				r[0].Err == nil && isError && refused.Code == CodeMessageNotFound && isMissing && missing.Outcome == Unknown)
 		}, `POST /v1/queue/q Bearer token {"Action":"ReceiveMessage","MaxNumberOfMessages":2,"SystemAttributeNames":["All"],"DeleteReceiptHandles":["h","i","j"]}`},
-		{"change password", `{"username":"ada"}`, func(c *Client) error { return c.ChangePassword(t.Context(), "ada", "old", "new") },
-			`POST /v1/auth/change-password  {"username":"ada","old_password":"old","new_password":"new"}`},
-		{"reset password", `{"username":"ada"}`, func(c *Client) error { return c.ResetPassword(t.Context(), "ada", "new") },
-			`POST /v1/auth/reset-password Bearer token {"username":"ada","new_password":"new"}`},
-		{"reset password locally", `{"username":"ada"}`, func(c *Client) error { return c.ResetPasswordLocally(t.Context(), "s", "ada", "new") },
-			`POST /v1/auth/reset-password Local s {"username":"ada","new_password":"new"}`},
-		{"delete user", `{"message":"ok"}`, func(c *Client) error { return c.DeleteUser(t.Context(), "ada", "p") },
-			`POST /v1/auth/delete  {"username":"ada","password":"p"}`},
-		{"remove user", ``, func(c *Client) error { return c.RemoveUser(t.Context(), "ada") }, `DELETE /v1/auth/users/ada Bearer token `},
-		{"register with rights", `{"username":"ada"}`, func(c *Client) error { return c.Register(t.Context(), "ada", "p", "look *") },
-			`POST /v1/auth/register Bearer token {"username":"ada","password":"p","can":["look *"]}`},
-		{"caller", `{"username":"ada","can":["look *"],"admins":["mara"]}`, func(c *Client) error {
-			me, err := c.Caller(t.Context())
-			return mustBe(err, me.Username == "ada" && slices.Equal(me.Can, []string{"look *"}) && slices.Equal(me.Admins, []string{"mara"}))
-		}, `GET /v1/auth/me Bearer token `},
-		{"set rights", `{"username":"ada","can":["admin"]}`, func(c *Client) error { return c.SetRights(t.Context(), "ada", []string{"admin"}) },
-			`PATCH /v1/auth/users/ada Bearer token {"can":["admin"]}`},
-		{"create API key", `{"id":"7","name":"ci","key":"fqk_x","hint":"fqk_","created":"2026-01-02T03:04:05Z","expires":"2026-01-03T03:04:05Z","last_used":null}`,
-			func(c *Client) error {
-				k, err := c.CreateAPIKey(t.Context(), "ci", []string{"send jobs"}, 1)
-				return mustBe(err, k.ID == "7" && k.Key == "fqk_x" && k.LastUsed == nil && k.Expires != nil && k.Expires.Equal(k.Created.Add(day)))
-			}, `POST /v1/auth/api-keys Bearer token {"name":"ci","can":["send jobs"],"expires_in_days":1,"sqs":false}`},
-		{"update API key", `{"id":"7","can":["look *"]}`, func(c *Client) error {
-			k, err := c.UpdateAPIKey(t.Context(), "7", APIKeyUpdate{ExpiresInDays: new(0)})
-			return mustBe(err, k.ID == "7" && slices.Equal(k.Can, []string{"look *"}))
-		}, `PATCH /v1/auth/api-keys/7 Bearer token {"expires_in_days":0}`},
-		{"audit", `{"records":[{"id":"8","time":"2026-01-02T03:04:05Z","by":"lena","action":"purge","target":"q","messages":9,"count":1}]}`,
-			func(c *Client) error {
-				for r, err := range c.Audit(t.Context(), AuditFilter{After: "7", By: "lena", Queue: "q"}) {
-					return mustBe(err, r.ID == "8" && r.By == "lena" && r.Action == "purge" && r.Messages == 9 && r.Time.Year() == 2026)
-				}
-				return unexpected{}
-			}, `GET /v1/audit?after=7&by=lena&limit=1000&queue=q Bearer token `},
-		{"delete API key", ``, func(c *Client) error { return c.DeleteAPIKey(t.Context(), "7") }, `DELETE /v1/auth/api-keys/7 Bearer token `},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -206,19 +170,6 @@ func TestListsHaveSeveralPages(t *testing.T) {
 	}
 	if len(asked) != 3 {
 		t.Errorf("%d requests after a loop that was left early, want 3", len(asked))
-	}
-}
-
-func TestListEndsAfterAnError(t *testing.T) {
-	n := newFakeNode(t, says(403, `{"code":"forbidden","detail":"No.","request_id":"1"}`))
-	rounds := 0
-	for _, err := range newTestClient(t, n.URL).Users(t.Context()) {
-		if rounds++; err == nil {
-			t.Error("no error")
-		}
-	}
-	if rounds != 1 {
-		t.Errorf("%d rounds, want 1", rounds)
 	}
 }
 

@@ -111,9 +111,6 @@ func TestFailoverOnlyWithoutASecondEffect(t *testing.T) {
 	send := func(c *Client) error { _, err := c.Send(t.Context(), "q", Message{Body: "b"}); return err }
 	create := func(c *Client) error { _, err := c.CreateQueue(t.Context(), "q", QueueSettings{}); return err }
 	list := func(c *Client) error { _, err := c.Queues(t.Context()); return err }
-	transfer := func(to string) func(*Client) error {
-		return func(c *Client) error { _, err := c.TransferLeadership(t.Context(), to); return err }
-	}
 	tests := []struct {
 		name      string
 		first     http.HandlerFunc
@@ -138,9 +135,6 @@ func TestFailoverOnlyWithoutASecondEffect(t *testing.T) {
 		{"send, server's fault", says(500, `{"detail":"internal error","code":"internal","request_id":"1"}`), send, false, Unknown},
 		{"list, 503", says(503, silent), list, true, ""},
 		{"list, connection lost", hangsUp(), list, true, ""},
-		{"transfer to a member, outcome unknown", says(503, unknown), transfer("n2"), true, ""},
-		{"transfer to anybody, outcome unknown", says(503, unknown), transfer(""), false, Unknown},
-		{"transfer to anybody, nothing applied", says(503, refused), transfer(""), true, ""},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {

@@ -69,6 +69,8 @@
 // password it logs in when necessary, and renews its tokens. With Config.APIKeyFile, it follows a
 // key or token that changes, such as that of a Kubernetes service account.
 //
+// Package admin manages users and API keys, and also quotas, members and backups.
+//
 // A Client is safe for concurrent use and keeps its connections open.
 package client
 
@@ -77,5 +79,5 @@ package client
 // ensure.go creates queues and sets that may exist, and caller.go makes a retry come from the same caller.
 // internal/joboutput buffers the live output of work_live_output.go, and output.go reads it.
 // internal/dial opens connections without waiting for a dead machine.
-// Package clienttest runs a job through internal/dryrun.
+// Package clienttest runs a job through internal/dryrun, and package admin sends its requests through internal/apicall.
 // sdk/README.md maps the worker's files to those of the other libraries.

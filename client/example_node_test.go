@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/client/clienttest"
 )
 
@@ -29,9 +30,9 @@ func TestMain(m *testing.M) {
 // A test gives its queues random names, because -count repeats tests on the same node.
 var exampleNode = sync.OnceValues(func() (url, apiKey string) {
 	url, stopExampleNode = startNode()
-	admin := checked(client.New(client.Config{URLs: []string{url}, Username: exampleAdmin, Password: examplePassword}))
-	defer admin.Close()
-	return url, checked(admin.CreateAPIKey(context.Background(), "examples", []string{"manage *"}, 0)).Key
+	asAdmin := checked(client.New(client.Config{URLs: []string{url}, Username: exampleAdmin, Password: examplePassword}))
+	defer asAdmin.Close()
+	return url, checked(admin.New(asAdmin).CreateAPIKey(context.Background(), "examples", []string{"manage *"}, 0)).Key
 })
 
 // connect creates a queue on the node of the examples. done ends the context, and closes the client.
@@ -54,7 +55,7 @@ func startNode() (url string, stop func()) {
 	ctx, owner := context.Background(), new(nodeOwner)
 	node := clienttest.Start(owner)
 	secret := string(checked(os.ReadFile(filepath.Join(owner.dir, "data", "local-secret"))))
-	check(node.Client.ResetPasswordLocally(ctx, strings.TrimSpace(secret), exampleAdmin, examplePassword))
+	check(admin.New(node.Client).ResetPasswordLocally(ctx, strings.TrimSpace(secret), exampleAdmin, examplePassword))
 	checked(node.Client.CreateQueue(ctx, "orders", client.QueueSettings{}))
 	return node.URL, owner.stop
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"iter"
 	"time"
+
+	"github.com/fastqueue/fastqueue/client/internal/apicall"
 )
 
 // Group has the numbers of the messages in a queue that have the same Message.Group.
@@ -27,7 +29,7 @@ type JobPause struct {
 
 // Groups returns the groups of a queue that have ready or leased messages. It ends after an error.
 func (c *Client) Groups(ctx context.Context, queue string) iter.Seq2[Group, error] {
-	return pages(ctx, c, queuePath(queue)+"/groups", nil, func(p *struct {
+	return apicall.Pages(ctx, sender{c}, queuePath(queue)+"/groups", nil, func(p *struct {
 		Groups []Group `json:"groups"`
 	}) []Group {
 		return p.Groups

@@ -8,6 +8,8 @@ import (
 	"iter"
 	"net/http"
 	"net/url"
+
+	"github.com/fastqueue/fastqueue/client/internal/apicall"
 )
 
 // Queue is a queue with its settings.
@@ -118,7 +120,7 @@ func (c *Client) EachQueue(ctx context.Context, f QueueFilter) iter.Seq2[QueueDe
 	if f.Temporary {
 		query.Set("temporary", "true")
 	}
-	return pages(ctx, c, "/queues", query, func(p *struct {
+	return apicall.Pages(ctx, sender{c}, "/queues", query, func(p *struct {
 		Queues []QueueDetails `json:"queues"`
 	}) []QueueDetails {
 		return p.Queues

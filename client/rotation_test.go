@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 )
 
 // rotation is a client whose key file changes while its responses are lost.
@@ -20,7 +21,7 @@ type rotation struct {
 	*proxied
 	api        *client.Client
 	name, file string // of its queue and its key
-	first      client.APIKey
+	first      admin.APIKey
 
 	mu   sync.Mutex
 	lost chan struct{} // responses to requests are lost when it closes; nil: they arrive
@@ -50,15 +51,15 @@ func (r *rotation) RoundTrip(request *http.Request) (*http.Response, error) {
 
 func (r *rotation) use(credential string) { check(os.WriteFile(r.file, []byte(credential), 0o600)) }
 
-func (r *rotation) newKey() client.APIKey {
-	key := checked(r.admin.CreateAPIKey(r.t.Context(), "rotated", []string{"manage *"}, 0))
+func (r *rotation) newKey() admin.APIKey {
+	key := checked(admin.New(r.admin).CreateAPIKey(r.t.Context(), "rotated", []string{"manage *"}, 0))
 	r.use(key.Key)
 	return key
 }
 
 func (r *rotation) revoke() {
 	r.newKey()
-	check(r.admin.DeleteAPIKey(r.t.Context(), r.first.ID))
+	check(admin.New(r.admin).DeleteAPIKey(r.t.Context(), r.first.ID))
 }
 
 func (r *rotation) send() error {

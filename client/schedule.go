@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"net/url"
 	"time"
+
+	"github.com/fastqueue/fastqueue/client/internal/apicall"
 )
 
 // ScheduleSettings say when a schedule sends its message, and where.
@@ -59,7 +61,7 @@ func (c *Client) CreateSchedule(ctx context.Context, name string, s ScheduleSett
 
 // Schedules returns all schedules in the order of their names. It ends after an error.
 func (c *Client) Schedules(ctx context.Context) iter.Seq2[Schedule, error] {
-	return pages(ctx, c, "/schedules", nil, func(p *struct {
+	return apicall.Pages(ctx, sender{c}, "/schedules", nil, func(p *struct {
 		Schedules []Schedule `json:"schedules"`
 	}) []Schedule {
 		return p.Schedules

@@ -165,7 +165,10 @@ func (c *Client) refresh(ctx context.Context, refresh string) (t Tokens, err err
 }
 
 func (c *Client) logIn(ctx context.Context) (t Tokens, err error) {
-	in := credentials{Username: c.sessions.username, Password: c.sessions.password}
+	in := struct {
+		Username string `json:"username"`
+		Password string `json:"password"`
+	}{c.sessions.username, c.sessions.password}
 	err = c.do(ctx, call{method: http.MethodPost, path: "/auth/login", in: in, out: &t, repeatable: true, anonymous: true})
 	return t, err
 }

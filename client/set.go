@@ -8,6 +8,8 @@ import (
 	"net/url"
 	"strconv"
 	"time"
+
+	"github.com/fastqueue/fastqueue/client/internal/apicall"
 )
 
 // SetSettings say what a set sends when it is sealed and all its members have ended.
@@ -68,7 +70,7 @@ func (c *Client) Set(ctx context.Context, name string) (Set, error) {
 
 // Sets returns all sets in the order of their names. It ends after an error.
 func (c *Client) Sets(ctx context.Context) iter.Seq2[Set, error] {
-	return pages(ctx, c, "/sets", nil, func(p *struct {
+	return apicall.Pages(ctx, sender{c}, "/sets", nil, func(p *struct {
 		Sets []Set `json:"sets"`
 	}) []Set {
 		return p.Sets

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 )
 
 func TestStreamStoresEachSendOnceAcrossBrokenConnections(t *testing.T) {
@@ -247,7 +248,7 @@ func TestPanicFailsOnlyItsJob(t *testing.T) {
 
 func TestWorkerEndsWhenItsKeyIsRevoked(t *testing.T) {
 	c := newProxied(t)
-	key := checked(c.admin.CreateAPIKey(t.Context(), "worker", []string{"receive orders"}, 0))
+	key := checked(admin.New(c.admin).CreateAPIKey(t.Context(), "worker", []string{"receive orders"}, 0))
 	ended := make(chan error)
 	go func() {
 		ended <- c.client(client.Config{APIKey: key.Key}).Work(t.Context(), "orders", client.WorkerOptions{}, func(context.Context, client.Delivery) error {
@@ -256,7 +257,7 @@ func TestWorkerEndsWhenItsKeyIsRevoked(t *testing.T) {
 		})
 	}()
 	until(t, "a stream", func() bool { return c.streams.Load() == 1 })
-	check(c.admin.DeleteAPIKey(t.Context(), key.ID))
+	check(admin.New(c.admin).DeleteAPIKey(t.Context(), key.ID))
 	c.fill("orders", 1)
 	if e, ok := errors.AsType[*client.Error](<-ended); !ok || e.Code != client.CodeUnauthenticated {
 		t.Errorf("Work ended with %v", e)

@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"net/url"
 	"time"
+
+	"github.com/fastqueue/fastqueue/client/internal/apicall"
 )
 
 // TaskOptions are the options of ReturnAll and DeleteAll. DeleteAll uses only PerSecond, Max,
@@ -120,7 +122,7 @@ func (c *Client) Tasks(ctx context.Context, queue string) iter.Seq2[Task, error]
 	if queue != "" {
 		query = url.Values{"queue": {queue}}
 	}
-	return pages(ctx, c, "/tasks", query, func(p *struct {
+	return apicall.Pages(ctx, sender{c}, "/tasks", query, func(p *struct {
 		Tasks []Task `json:"tasks"`
 	}) []Task {
 		return p.Tasks

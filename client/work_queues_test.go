@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 )
 
 func TestSeveralQueues(t *testing.T) {
@@ -174,11 +175,11 @@ func processIsListedOnce(s *scene) {
 	handlers, ended := s.handlers(client.QueueSettings{}, t.job, 0, 0), make(chan error)
 	go func() { ended <- s.WorkQueues(ctx, client.WorkerOptions{Concurrency: 1000}, handlers...) }()
 	until(s.T, "both queues are listed, and their slots count once", func() bool {
-		list, err := s.WorkerProcesses(s.ctx)
+		list, err := admin.New(s.Client).WorkerProcesses(s.ctx)
 		s.must(nil, err)
-		return slices.ContainsFunc(list.Workers, func(p client.WorkerProcess) bool {
-			both := slices.Contains(p.Queues, client.ProcessQueue{Name: handlers[0].Queue, Slots: 1000}) &&
-				slices.Contains(p.Queues, client.ProcessQueue{Name: handlers[1].Queue, Slots: 1000})
+		return slices.ContainsFunc(list.Workers, func(p admin.WorkerProcess) bool {
+			both := slices.Contains(p.Queues, admin.ProcessQueue{Name: handlers[0].Queue, Slots: 1000}) &&
+				slices.Contains(p.Queues, admin.ProcessQueue{Name: handlers[1].Queue, Slots: 1000})
 			return both && p.Slots/1000 == 1 // the other cases run in this process, too
 		})
 	})

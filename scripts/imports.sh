@@ -43,7 +43,7 @@ go list -f '{{$p := .ImportPath}}{{range .Imports}}{{$p}} {{.}}{{"\n"}}{{end}}' 
       parts["api/queue"] = "api api/schedule apierror console decode plan wire"
 
       # package below client/internal -> the others there that it may import
-      hidden["apphook"] = hidden["batchcall"] = hidden["dryrun"] = hidden["joboutput"] = hidden["jsoncheck"] = hidden["retry"] = ""
+      hidden["apicall"] = hidden["apphook"] = hidden["batchcall"] = hidden["dryrun"] = hidden["joboutput"] = hidden["jsoncheck"] = hidden["retry"] = ""
       hidden["dial"] = hidden["stream"] = "retry"
       hidden["worker"] = "apphook batchcall retry stream"
 
@@ -51,6 +51,7 @@ go list -f '{{$p := .ImportPath}}{{range .Imports}}{{$p}} {{.}}{{"\n"}}{{end}}' 
       forbidden["fsm"] = "^(net|net/.*|os|os/.*|math/rand.*|crypto/rand|github.com/gin-gonic/gin)$"
       forbidden["fsm/store"] = "^(net|net/.*|os/.*|math/rand.*|crypto/rand|github.com/gin-gonic/gin)$"
       forbidden["cluster"] = "^github.com/hashicorp/raft$" # cluster/replica uses it
+      forbidden["client/admin"] = "/client/(app|clienttest|internal/(dial|stream|worker))$" # it sends through internal/apicall
       forbidden["httpd"] = "/streamtest$" # only for tests
       forbidden["httpd/sqs"] = "/httpd/console$"
       forbidden["httpd/console"] = "/httpd/sqs$"

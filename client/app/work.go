@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/client/internal/apphook"
 )
 
@@ -119,7 +120,7 @@ func (a *App) deployWhenReachable(ctx context.Context, c *client.Client, d deplo
 	slow := time.AfterFunc(time.Second, func() { // the client's own retries are silent
 		brief, cancel := context.WithTimeout(ctx, time.Second)
 		defer cancel()
-		if _, err := c.Cluster(brief); isOutage(err) && ctx.Err() == nil {
+		if _, err := admin.New(c).Cluster(brief); isOutage(err) && ctx.Err() == nil {
 			a.log().Warn("fastqueue: waiting for the cluster", "error", advise(err))
 		}
 	})

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 )
 
 // adminPassword is shared by the nodes of this process.
@@ -81,13 +82,13 @@ func serveOnce(ctx context.Context, t testing.TB, program string, flags ...strin
 
 // createKey returns a new API key as soon as the node is ready.
 func createKey(ctx context.Context, url, password string, can ...string) (string, error) {
-	admin, err := client.New(client.Config{URLs: []string{url}, Username: "admin", Password: password})
+	asAdmin, err := client.New(client.Config{URLs: []string{url}, Username: "admin", Password: password})
 	if err != nil {
 		return "", err
 	}
-	defer admin.Close()
+	defer asAdmin.Close()
 	for {
-		key, err := admin.CreateAPIKey(ctx, "test-"+rand.Text(), can, 0)
+		key, err := admin.New(asAdmin).CreateAPIKey(ctx, "test-"+rand.Text(), can, 0)
 		if err == nil {
 			return key.Key, nil
 		}

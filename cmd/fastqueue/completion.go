@@ -9,7 +9,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/fastqueue/fastqueue/client"
-	"github.com/fastqueue/fastqueue/cmd/fastqueue/admin"
+	"github.com/fastqueue/fastqueue/client/admin"
+	admincmd "github.com/fastqueue/fastqueue/cmd/fastqueue/admin"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/bench"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 )
@@ -85,7 +86,7 @@ func namesFor(c *cobra.Command) (lists []lister) {
 	}
 	known := map[string]lister{"QUEUE": queueNames, "NODE": nodeNames, "USER": userNames, "KEY-ID": apiKeyIDs, "SCHEDULE": scheduleNames, "SET": setNames,
 		"RIGHT":  func(context.Context, *client.Client) []string { return commonRights },
-		"ACTION": func(context.Context, *client.Client) []string { return admin.Actions }}
+		"ACTION": func(context.Context, *client.Client) []string { return admincmd.Actions }}
 	for _, word := range strings.Fields(c.Use)[1:] {
 		list := known[strings.Trim(word, "[].")]
 		if list == nil {
@@ -127,7 +128,7 @@ func setNames(ctx context.Context, api *client.Client) (names []string) {
 }
 
 func nodeNames(ctx context.Context, api *client.Client) (names []string) {
-	view, err := api.Cluster(ctx)
+	view, err := admin.New(api).Cluster(ctx)
 	if err != nil {
 		return nil
 	}
@@ -138,7 +139,7 @@ func nodeNames(ctx context.Context, api *client.Client) (names []string) {
 }
 
 func userNames(ctx context.Context, api *client.Client) (names []string) {
-	for u, err := range api.Users(ctx) {
+	for u, err := range admin.New(api).Users(ctx) {
 		if err != nil || len(names) == maxCompletions {
 			break
 		}
@@ -148,7 +149,7 @@ func userNames(ctx context.Context, api *client.Client) (names []string) {
 }
 
 func apiKeyIDs(ctx context.Context, api *client.Client) (ids []string) {
-	for k, err := range api.APIKeys(ctx, "") {
+	for k, err := range admin.New(api).APIKeys(ctx, "") {
 		if err != nil || len(ids) == maxCompletions {
 			break
 		}

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/node"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
@@ -84,7 +85,7 @@ func startFieldNode(t *testing.T) fieldNode {
 	api, err := client.New(client.Config{URLs: []string{o.APIURL()}, Username: cli.AdminName, Password: password, APIDefaults: true})
 	f.check(err)
 	t.Cleanup(func() { api.Close() })
-	key, err := api.CreateAPIKey(t.Context(), "commands", []string{"manage *"}, 0)
+	key, err := admin.New(api).CreateAPIKey(t.Context(), "commands", []string{"manage *"}, 0)
 	f.check(err)
 	t.Setenv(cli.APIKeyVariable, key.Key)
 	t.Setenv(cli.VariableName("url"), o.APIURL())

@@ -6,12 +6,13 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 )
 
 func TestNoCommandAdoptsASelfRegisteredQueue(t *testing.T) {
 	f := fieldTest{t, startFieldNode(t), "taken"}
-	key, err := f.api.CreateAPIKey(t.Context(), "stranger", []string{"manage @registered"}, 0)
+	key, err := admin.New(f.api).CreateAPIKey(t.Context(), "stranger", []string{"manage @registered"}, 0)
 	f.check(err)
 	own := os.Getenv(cli.APIKeyVariable)
 	t.Setenv(cli.APIKeyVariable, key.Key)

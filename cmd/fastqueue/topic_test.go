@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 )
 
@@ -34,7 +35,7 @@ func TestTopics(t *testing.T) {
 
 // useRights gives the next commands an API key with these rights.
 func (f fieldTest) useRights(rights ...string) {
-	key, err := f.api.CreateAPIKey(f.Context(), f.name, rights, 0)
+	key, err := admin.New(f.api).CreateAPIKey(f.Context(), f.name, rights, 0)
 	f.check(err)
 	f.Setenv(cli.APIKeyVariable, key.Key)
 }

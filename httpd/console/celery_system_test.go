@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
@@ -19,7 +20,7 @@ func TestSystemCeleryTaskIsRetried(t *testing.T) {
 	b, dir := startBrowser(t), t.TempDir()
 	library, err := filepath.Abs("../../sdk/python")
 	b.must(err)
-	key, err := b.api.CreateAPIKey(t.Context(), "shop", []string{"manage shop.*"}, 0)
+	key, err := admin.New(b.api).CreateAPIKey(t.Context(), "shop", []string{"manage shop.*"}, 0)
 	b.must(err)
 	python := func(arguments ...string) *exec.Cmd {
 		cmd := exec.Command(library+"/.venv/bin/python", arguments...)

@@ -11,6 +11,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 )
 
 func plainRequests(b *browser) {
@@ -78,7 +79,7 @@ func hostilePages(b *browser) {
 	b.subscribe(0, queue, "\u202e\n"+evil, 1)
 	_, err := b.api.UpdateQueue(b.Context(), queue, client.QueueUpdate{Tags: map[string]string{"team": evil}})
 	b.must(err)
-	_, err = b.api.CreateAPIKey(b.Context(), evil, []string{"send " + queue}, 1)
+	_, err = admin.New(b.api).CreateAPIKey(b.Context(), evil, []string{"send " + queue}, 1)
 	b.must(err)
 	topic, temporary := b.hostileTopic(queue)
 	axe, of := b.axe(), "?name="+queue+"&id="+id+"&copy="+id

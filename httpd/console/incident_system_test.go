@@ -13,6 +13,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/torture/clock"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
@@ -32,7 +33,7 @@ func startIncident(t *testing.T) *incident {
 	binary := filepath.Join(dir, "fastqueue")
 	b.must(nodes.Build(t.Context(), binary, "-tags", "faultclock"))
 	b.openCluster(binary, dir, clock.Variable+"="+b.clockFile)
-	key, err := b.api.CreateAPIKey(t.Context(), "test", []string{"manage *"}, 0) // tokens expire when time is skipped
+	key, err := admin.New(b.api).CreateAPIKey(t.Context(), "test", []string{"manage *"}, 0) // tokens expire when time is skipped
 	b.must(err)
 	b.api, err = b.cluster.NewClient(client.Config{URLs: b.cluster.URLs(0), APIKey: key.Key, RetryTimeout: patience})
 	b.must(err)

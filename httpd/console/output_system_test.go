@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 )
 
 // output writes output for a job that the test has leased.
@@ -46,7 +47,7 @@ func TestSystemOutputInTheConsole(t *testing.T) {
 	got := b.eval("(await fetch($('#output [data-file]').href)).text()")
 	b.check(got == markup+"\n[7 bytes missing]\n"+long, got[:min(len(got), 100)])
 
-	b.must(b.api.Register(b.Context(), "producer", password, "send builds"))
+	b.must(admin.New(b.api).Register(b.Context(), "producer", password, "send builds"))
 	producer := b.plainClient("producer")
 	for _, path := range []string{page, "/body?name=builds&part=output&id=" + job.MessageID} {
 		response, text := b.request(producer, Path+path, "")

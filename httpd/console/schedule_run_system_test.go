@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 )
 
 func runsOfASchedule(b *browser) {
@@ -38,7 +39,7 @@ func runsOfASchedule(b *browser) {
 	b.sees("_handler.py")
 	b.examine(axe, "failed run")
 
-	b.must(b.api.Register(b.Context(), "auditor", password, "look billing-runs"))
+	b.must(admin.New(b.api).Register(b.Context(), "auditor", password, "look billing-runs"))
 	_, page := b.request(b.plainClient("auditor"), Path+"/schedule?name=billing", "")
 	b.check(strings.Contains(page, "Its runs are hidden.") && !strings.Contains(page, "JSONDecodeError"), page)
 	settings.Cron, settings.TimeZone = "15 2 * * 1-5", "America/Los_Angeles" // a wide row

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 )
 
 func TestSystemUsage(t *testing.T) {
@@ -14,13 +15,13 @@ func TestSystemUsage(t *testing.T) {
 	b := startBrowser(t)
 	b.queue("ads.clicks", 0)
 	b.queue("billing.invoices", 3)
-	for prefix, update := range map[string]client.QuotaUpdate{
+	for prefix, update := range map[string]admin.QuotaUpdate{
 		"ads.": {MaxBytes: new(int64(1 << 20))}, "billing.": {MaxObjects: new(int64(50))}, "search.": {Full: new(true)},
 	} {
-		_, err := b.api.SetQuota(b.Context(), prefix, update)
+		_, err := admin.New(b.api).SetQuota(b.Context(), prefix, update)
 		b.must(err)
 	}
-	key, err := b.api.CreateAPIKey(b.Context(), "ads-tracker", []string{"send ads.*"}, 1)
+	key, err := admin.New(b.api).CreateAPIKey(b.Context(), "ads-tracker", []string{"send ads.*"}, 1)
 	b.must(err)
 	tracker, err := b.cluster.NewClient(client.Config{URLs: []string{b.cluster.Nodes[2].URL()}, APIKey: key.Key})
 	b.must(err)
@@ -36,7 +37,7 @@ func TestSystemUsage(t *testing.T) {
 	b.sees("The queues hold 900 KiB.", "Open polls ads-tracker", "Marked full", "Near its limit", "900 KiB of 1.0 MiB", "1 of 50")
 	b.examine(b.axe(), "/usage")
 
-	b.must(b.api.Register(b.Context(), "ada", password, "manage billing.*"))
+	b.must(admin.New(b.api).Register(b.Context(), "ada", password, "manage billing.*"))
 	ada := b.plainClient("ada")
 	_, page := b.request(ada, Path+"/usage", "")
 	for text, isShown := range map[string]bool{

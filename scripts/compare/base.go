@@ -60,10 +60,14 @@ func baseSource(ctx context.Context, o *options, work string) (string, error) {
 // buildBase builds this program with the client in source, through a copy of go.mod.
 func buildBase(ctx context.Context, source, work string) (*base, error) {
 	b, module := &base{program: filepath.Join(work, "compare")}, filepath.Join(work, "go.mod")
+	build := []string{"go", "build", "-mod=mod", "-modfile", module, "-o", b.program}
+	if _, err := os.Stat(filepath.Join(source, "client", "admin")); err != nil {
+		build = append(build, "-tags", "noadmin") // see admin_base.go
+	}
 	return b, runAll(ctx,
 		[]string{"cp", "go.mod", "go.sum", work},
 		[]string{"go", "mod", "edit", "-replace", "github.com/fastqueue/fastqueue=" + source, module},
-		[]string{"go", "build", "-mod=mod", "-modfile", module, "-o", b.program, "."})
+		append(build, "."))
 }
 
 // setIfKnown sets a field of a struct that the client of a base may lack.

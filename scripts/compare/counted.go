@@ -61,7 +61,7 @@ func (l *load) measureCounted(ctx context.Context, m *meter, clients []connectio
 // hasWorkers lists the workers, and fails unless each queue has n of them.
 func (f *fastQueue) hasWorkers(ctx context.Context, n int) error {
 	for _, queue := range f.queues {
-		list, err := f.admin.Workers(ctx, queue)
+		list, err := adminOf(f.admin).Workers(ctx, queue)
 		if err != nil {
 			return err
 		}

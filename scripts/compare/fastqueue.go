@@ -80,11 +80,11 @@ func (f *fastQueue) start(ctx context.Context, dir string) error {
 		return err
 	}
 	if leader, err := f.leader(ctx); f.oneSlow && (err != nil || leader == f.size-1) {
-		if _, err := f.admin.TransferLeadership(ctx, fastQueueName(0)); err != nil {
+		if _, err := adminOf(f.admin).TransferLeadership(ctx, fastQueueName(0)); err != nil {
 			return err
 		}
 	}
-	key, err := f.admin.CreateAPIKey(ctx, "compare", []string{"manage *"}, 0)
+	key, err := adminOf(f.admin).CreateAPIKey(ctx, "compare", []string{"manage *"}, 0)
 	f.key = key.Key
 	if err == nil && f.proxy != nil {
 		sleepUntil(ctx, time.Now().Add(settleTime))
@@ -116,11 +116,15 @@ func (f *fastQueue) serve(ctx context.Context) error {
 func fastQueueName(node int) string { return "node" + strconv.Itoa(node) }
 
 func (f *fastQueue) ready(ctx context.Context) error {
-	c, err := f.admin.ClusterNow(ctx)
+	c, err := adminOf(f.admin).ClusterNow(ctx)
 	if err != nil {
 		return err
 	}
-	if len(c.Members) != f.size || slices.ContainsFunc(c.Members, func(m client.Member) bool { return !m.Ready }) {
+	isReady := len(c.Members) == f.size
+	for _, m := range c.Members { // the name of their type differs in the client of a base
+		isReady = isReady && m.Ready
+	}
+	if !isReady {
 		return errors.New(c.Summary)
 	}
 	return nil
@@ -167,7 +171,7 @@ func (f *fastQueue) newQueue(ctx context.Context, s shape) (leader int, err erro
 }
 
 func (f *fastQueue) leader(ctx context.Context) (node int, err error) {
-	c, err := f.admin.ClusterNow(ctx)
+	c, err := adminOf(f.admin).ClusterNow(ctx)
 	if err != nil {
 		return 0, err
 	}
@@ -194,7 +198,7 @@ func (f *fastQueue) connect(ctx context.Context, node int, s shape, number int) 
 
 // logIndex returns how many log entries the cluster has applied.
 func (f *fastQueue) logIndex(ctx context.Context) (index uint64, err error) {
-	c, err := f.admin.ClusterNow(ctx)
+	c, err := adminOf(f.admin).ClusterNow(ctx)
 	for _, m := range c.Members {
 		index = max(index, m.AppliedIndex)
 	}

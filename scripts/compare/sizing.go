@@ -64,7 +64,7 @@ func (r *results) measureLayout(ctx context.Context, o *options, l layout, work 
 	return running(ctx, c, filepath.Join(work, "sizing"), func() error {
 		for _, s := range shapes {
 			term := func() (uint64, error) {
-				now, err := f.admin.ClusterNow(ctx)
+				now, err := adminOf(f.admin).ClusterNow(ctx)
 				return now.Term, err
 			}
 			measured, err := inOneTerm(term, func() (figure, error) { return r.measureWithRoundTrip(ctx, o, c, s) })

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
@@ -99,7 +100,7 @@ type appNode struct {
 func startAppNode(b *testing.B) appNode {
 	c := harness.StartNodes(b, harness.Program(b), 1)
 	api := harness.AdminClient(b, c)
-	key, err := api.CreateAPIKey(b.Context(), "bench", []string{"manage *"}, 0)
+	key, err := admin.New(api).CreateAPIKey(b.Context(), "bench", []string{"manage *"}, 0)
 	must(b, err)
 	return appNode{b, api, []string{"FASTQUEUE_URL=" + c.URLs(0)[0], "FASTQUEUE_API_KEY=" + key.Key}}
 }

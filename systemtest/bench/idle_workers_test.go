@@ -15,6 +15,7 @@ import (
 
 	"github.com/coder/websocket"
 
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
@@ -75,7 +76,7 @@ func BenchmarkIdleWorkers(b *testing.B) {
 // startIdleNode returns a node with the queue "jobs", and an API key for its workers.
 func startIdleNode(b *testing.B) (*nodes.Node, string) {
 	c := harness.StartBenchCluster(b, 1)
-	key, err := c.Nodes[0].API().CreateAPIKey(b.Context(), "workers", []string{"receive jobs"}, 0)
+	key, err := admin.New(c.Nodes[0].API()).CreateAPIKey(b.Context(), "workers", []string{"receive jobs"}, 0)
 	must(b, err)
 	return c.Nodes[0], key.Key
 }

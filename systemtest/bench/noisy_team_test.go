@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
@@ -89,7 +90,7 @@ func randomText(length int) string {
 // noisyTeam has an API key, a queue and a quota.
 type noisyTeam struct {
 	b          *testing.B
-	key        client.APIKey
+	key        admin.APIKey
 	api, admin *client.Client
 }
 
@@ -102,15 +103,15 @@ func newNoisyTeam(b *testing.B, c *nodes.Cluster) noisyTeam {
 }
 
 func (n noisyTeam) setQuota(maxBytes int64) {
-	limits := client.QuotaUpdate{MaxBytes: &maxBytes, MaxObjects: new(int64(noisyObjects))}
-	_, err := n.admin.SetQuota(n.b.Context(), "ads.", limits)
+	limits := admin.QuotaUpdate{MaxBytes: &maxBytes, MaxObjects: new(int64(noisyObjects))}
+	_, err := admin.New(n.admin).SetQuota(n.b.Context(), "ads.", limits)
 	must(n.b, err)
 }
 
 func (n noisyTeam) raiseQuota() { n.setQuota(largeQuota) }
 
 func (n noisyTeam) losePermission() {
-	_, err := n.admin.UpdateAPIKey(n.b.Context(), n.key.ID, client.APIKeyUpdate{Can: []string{"look *"}})
+	_, err := admin.New(n.admin).UpdateAPIKey(n.b.Context(), n.key.ID, admin.APIKeyUpdate{Can: []string{"look *"}})
 	must(n.b, err)
 }
 
@@ -177,7 +178,7 @@ func (n noisyTeam) purge() {
 
 // checkUsage fails unless the usage of the quota explains the outcomes of a flood.
 func (n noisyTeam) checkUsage(m mistake, outcomes map[string]int) {
-	list, err := n.admin.Quotas(n.b.Context())
+	list, err := admin.New(n.admin).Quotas(n.b.Context())
 	must(n.b, err)
 	quota, fits := list.Quotas[0], true
 	switch {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
@@ -60,9 +61,9 @@ func newQuietTeam(b *testing.B, c *nodes.Cluster) *quietTeam {
 	return q
 }
 
-func teamKey(b *testing.B, c *nodes.Cluster, team string) client.APIKey {
+func teamKey(b *testing.B, c *nodes.Cluster, team string) admin.APIKey {
 	can := []string{"manage " + team + ".*", "look *"}
-	key, err := c.Nodes[0].API().CreateAPIKey(b.Context(), team, can, 0)
+	key, err := admin.New(c.Nodes[0].API()).CreateAPIKey(b.Context(), team, can, 0)
 	must(b, err)
 	return key
 }

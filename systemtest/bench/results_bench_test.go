@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
@@ -188,7 +189,7 @@ func measureWaits(b *testing.B, protocol client.Protocol) {
 	var key string
 	for i := range callers {
 		if i%2500 == 0 { // one API key gets only a part of the waits of a node
-			created, err := node.API().CreateAPIKey(b.Context(), fmt.Sprint("callers-", i), []string{"receive jobs"}, 0)
+			created, err := admin.New(node.API()).CreateAPIKey(b.Context(), fmt.Sprint("callers-", i), []string{"receive jobs"}, 0)
 			must(b, err)
 			key = created.Key
 		}

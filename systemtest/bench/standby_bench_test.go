@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 	link "github.com/fastqueue/fastqueue/systemtest/torture/proxy"
@@ -181,7 +182,7 @@ func benchmarkStandbyFaults(b *testing.B) {
 		{"slow", func() { s.link.Set(slow, slow) }},
 		{"frozen", func() { s.link.Set(link.Late(standbyDelay, 0)); must(b, s.standby.Pause()) }},
 		{"gone", func() { must(b, s.standby.Kill()) }},
-		{"removed", func() { must(b, s.api.RemoveMember(b.Context(), s.standby.Name)); must(b, s.standby.Wipe()) }},
+		{"removed", func() { must(b, admin.New(s.api).RemoveMember(b.Context(), s.standby.Name)); must(b, s.standby.Wipe()) }},
 	}
 	p99 := map[string][]float64{}
 	s.sendSteadily(func() { time.Sleep(length) }) // warms up
@@ -229,7 +230,7 @@ func benchmarkStandbySwitch(b *testing.B) {
 	}
 	b.ReportMetric(time.Since(began).Seconds(), "restored-s")
 	must(b, second.Open(b.Context()))
-	_, err = n.API().ResumeCluster(b.Context())
+	_, err = admin.New(n.API()).ResumeCluster(b.Context())
 	must(b, err)
 	if jobs, err := n.API().Receive(b.Context(), "jobs", client.ReceiveOptions{Max: 1}); err != nil || len(jobs) != 1 {
 		b.Fatalf("the second site delivers %d jobs: %v", len(jobs), err)

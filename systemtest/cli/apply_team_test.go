@@ -5,13 +5,13 @@ package cli
 import (
 	"testing"
 
-	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 )
 
 // withRights returns an applier that has a new API key.
 func (a *applier) withRights(can ...string) *applier {
-	key, err := a.api.CreateAPIKeyWith(a.T.Context(), "team", client.APIKeySettings{Can: can})
+	key, err := admin.New(a.api).CreateAPIKeyWith(a.T.Context(), "team", admin.APIKeySettings{Can: can})
 	must(a.T, err)
 	return a.with("FASTQUEUE_API_KEY=" + key.Key)
 }

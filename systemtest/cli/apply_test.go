@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 )
 
@@ -183,7 +184,7 @@ func TestApplyAPIKeys(t *testing.T) {
 	a.apply(expiring, "", "update API key ci\n  expires_in_days: 0 -> 30")
 	a.apply(expiring, "", "")
 
-	twin, err := a.api.CreateAPIKeyWith(t.Context(), "ci", client.APIKeySettings{Can: []string{"backup"}})
+	twin, err := admin.New(a.api).CreateAPIKeyWith(t.Context(), "ci", admin.APIKeySettings{Can: []string{"backup"}})
 	must(t, err)
 	a.with("CI_KEY="+firstKey).rejects(expiring, harness.ExitUsage, "2 API keys have the name ci")
 	a.with("CI_KEY="+secondKey).apply(expiring, "", "", "stays as it is")

@@ -7,7 +7,7 @@ import (
 	"regexp"
 	"testing"
 
-	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 )
 
@@ -27,7 +27,7 @@ func TestAuditShowsWhoPurgedAQueue(t *testing.T) {
 		t.Errorf("the queue has the records\n%s", got)
 	}
 	var list struct {
-		Records []client.AuditRecord `json:"records"`
+		Records []admin.AuditRecord `json:"records"`
 	}
 	if err := json.Unmarshal([]byte(s.OK("audit", "--by", "shop", "-o", "json")), &list); err != nil || len(list.Records) != 1 || list.Records[0].APIKeyID == "" {
 		t.Errorf("the key has the records %+v, %v", list.Records, err)

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/fixture"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 )
@@ -157,7 +158,7 @@ func useAnAPIKey(s *harness.Shell) {
 	s.OK("queue", "list", "--api-key-file", key)
 	s.Refused(harness.ExitDenied, "forbidden", "auth", "api-key", "create", "more", "--can", "look *", "--api-key-file", key)
 	var list struct {
-		Keys []client.APIKey `json:"api_keys"`
+		Keys []admin.APIKey `json:"api_keys"`
 	}
 	if err := json.Unmarshal([]byte(s.OK("auth", "api-key", "list", "--created-by", "ada", "-o", "json")), &list); err != nil || len(list.Keys) != 1 || list.Keys[0].Name != "ci" {
 		s.T.Fatalf("keys %+v, %v", list, err)

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/fixture"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 )
@@ -39,8 +39,8 @@ func TestRightsOnTheCommandLine(t *testing.T) {
 	key := s.File("key", s.OK("auth", "api-key", "create", "shop", "--can", "look orders.place"))
 	s.Refused(harness.ExitDenied, "The API key shop lacks the right", "send", "orders.place", "x", "--api-key-file", key)
 	var who struct {
-		Users   []client.User   `json:"users"`
-		APIKeys []client.APIKey `json:"api_keys"`
+		Users   []admin.User   `json:"users"`
+		APIKeys []admin.APIKey `json:"api_keys"`
 	}
 	if err := json.Unmarshal([]byte(s.OK("auth", "who", "look", "orders.place", "-o", "json")), &who); err != nil || len(who.Users) != 2 || len(who.APIKeys) != 1 {
 		t.Fatalf("%+v, %v; want ada, admin and the key", who, err)
@@ -77,7 +77,7 @@ func TestRightsOfTheSecurityPage(t *testing.T) {
 	env = append(env, "PATH="+filepath.Dir(s.Binary)+":"+os.Getenv("PATH"), harness.NewPasswordVariable+"=battery staple correct horse")
 	for _, b := range blocks {
 		var list struct {
-			APIKeys []client.APIKey `json:"api_keys"`
+			APIKeys []admin.APIKey `json:"api_keys"`
 		}
 		if err := json.Unmarshal([]byte(s.OK("auth", "api-key", "list", "-o", "json")), &list); err != nil {
 			t.Fatal(err)

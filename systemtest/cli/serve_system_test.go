@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/fixture"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
@@ -67,11 +68,11 @@ func TestSystemRegistration(t *testing.T) {
 	for registration, allowed := range map[string]bool{"open": true, "closed": false} {
 		t.Run(registration, func(t *testing.T) {
 			c := harness.StartCluster(t, 1, "--registration", registration)
-			err := c.MustNewClient(client.Config{URLs: []string{c.Members[0].URL()}}).Register(t.Context(), "somebody", harness.AdminPassword)
+			err := admin.New(c.MustNewClient(client.Config{URLs: []string{c.Members[0].URL()}})).Register(t.Context(), "somebody", harness.AdminPassword)
 			if e, refused := errors.AsType[*client.Error](err); allowed && err != nil || !allowed && (!refused || e.Status != http.StatusForbidden) {
 				t.Errorf("registration: %v; want it allowed: %t", err, allowed)
 			}
-			if err := c.Members[0].API().Register(t.Context(), "colleague", harness.AdminPassword); err != nil {
+			if err := admin.New(c.Members[0].API()).Register(t.Context(), "colleague", harness.AdminPassword); err != nil {
 				t.Errorf("registration by an admin: %v", err)
 			}
 		})

@@ -15,6 +15,7 @@ import (
 	"github.com/coder/websocket"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/fixture"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
@@ -75,7 +76,7 @@ func TestSystemAdvanceKeepsClientsAndSurvivesARestart(t *testing.T) {
 	if ahead := time.Until(now).Round(time.Hour); err != nil || ahead != 6*24*time.Hour {
 		t.Errorf("the clock is %s ahead, %v", ahead, err)
 	}
-	if view, err := api.Cluster(t.Context()); err != nil || view.TimeAheadMs != 0 {
+	if view, err := admin.New(api).Cluster(t.Context()); err != nil || view.TimeAheadMs != 0 {
 		t.Errorf("%s, %v", view.Summary, err)
 	}
 }

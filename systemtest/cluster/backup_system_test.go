@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 )
 
@@ -85,7 +86,7 @@ func TestSystemQuickClusterThatLostTwoDisks(t *testing.T) {
 	}
 	t.Logf("three nodes work again after %s", time.Since(began))
 	api := c.MustNewClient(client.Config{URLs: c.URLs(0), Username: harness.AdminName, Password: harness.AdminPassword})
-	if wasPaused, err := api.ResumeCluster(t.Context()); err != nil || !wasPaused {
+	if wasPaused, err := admin.New(api).ResumeCluster(t.Context()); err != nil || !wasPaused {
 		t.Fatalf("the restored cluster was not paused: %v", err)
 	}
 	received := map[string]bool{}

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/fixture"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
@@ -35,7 +36,7 @@ func TestSystemClusterStatus(t *testing.T) {
 	}
 	leader.MustKill()
 	c.StatusSays("No leader. 1 of 3 voters up")
-	var view client.Cluster
+	var view admin.Cluster
 	if err := json.Unmarshal([]byte(c.MustRun("cluster", "status", "-o", "json")), &view); err != nil || view.Leader != "" || len(view.Members) != 3 {
 		t.Errorf("view %+v, %v", view, err)
 	}
@@ -91,7 +92,7 @@ func TestSystemClusterTransfer(t *testing.T) {
 func TestSystemClusterJoinToken(t *testing.T) {
 	t.Parallel()
 	c := harness.StartCluster(t, 1)
-	var token client.JoinToken
+	var token admin.JoinToken
 	if err := json.Unmarshal([]byte(c.MustRun("cluster", "join-token", "create", "-o", "json")), &token); err != nil || token.Token == "" {
 		t.Fatalf("token %+v, %v", token, err)
 	}
@@ -122,7 +123,7 @@ func TestSystemClusterRotateKeys(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	key, err := api.CreateAPIKey(t.Context(), "worker", []string{"look *"}, 0)
+	key, err := admin.New(api).CreateAPIKey(t.Context(), "worker", []string{"look *"}, 0)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 )
 
@@ -69,7 +70,7 @@ func TestSystemNodeWithEmptyDirectoryRejoinsItsCluster(t *testing.T) {
 	if _, err := c.Client(0).Send(t.Context(), "orders", client.Message{Body: "before"}); err != nil {
 		t.Fatal(err)
 	}
-	before, err := c.Members[1].API().Cluster(t.Context())
+	before, err := admin.New(c.Members[1].API()).Cluster(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -81,7 +82,7 @@ func TestSystemNodeWithEmptyDirectoryRejoinsItsCluster(t *testing.T) {
 	wiped.MustStart()
 	wiped.MustWaitReady()
 	c.MustWaitVoters(3)
-	after, err := wiped.API().Cluster(t.Context())
+	after, err := admin.New(wiped.API()).Cluster(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -117,7 +118,7 @@ func firstMinute(ctx context.Context, c *harness.Cluster, round int) error {
 	clientOf := func(node int, token string) *client.Client {
 		return c.MustNewClient(client.Config{URLs: []string{c.Members[(round+node)%3].URL()}, Username: user, Password: harness.AdminPassword, Token: token})
 	}
-	if err := clientOf(0, "").Register(ctx, user, harness.AdminPassword); err != nil {
+	if err := admin.New(clientOf(0, "")).Register(ctx, user, harness.AdminPassword); err != nil {
 		return fmt.Errorf("register: %w", err)
 	}
 	token, err := clientOf(1, "").Token(ctx)

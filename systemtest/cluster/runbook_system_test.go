@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/fixture"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 )
@@ -62,7 +63,7 @@ func TestSystemRestoreOneQueueRunbook(t *testing.T) {
 	}
 	before := contents()
 	var backup strings.Builder
-	must(t, r.Client.Backup(ctx, &backup, false))
+	must(t, admin.New(r.Client).Backup(ctx, &backup, false))
 	r.File("cluster.fqb", backup.String())
 	r.Bash("fastqueue queue purge billing.jobs --yes && fastqueue send search.jobs newer")
 

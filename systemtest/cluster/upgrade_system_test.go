@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/torture/fault"
@@ -104,7 +105,7 @@ func (u *upgradeTest) install(n *harness.Node, binary string) {
 func (u *upgradeTest) lead(n *harness.Node) {
 	u.T.Helper()
 	harness.Eventually(u.T, n.Name+" leads", func() error {
-		_, err := n.API().TransferLeadership(u.T.Context(), n.Name)
+		_, err := admin.New(n.API()).TransferLeadership(u.T.Context(), n.Name)
 		return err
 	})
 }
@@ -174,7 +175,7 @@ func (u *upgradeTest) oldVersionStops(n *harness.Node) {
 func (u *upgradeTest) sameHashes() {
 	u.T.Helper()
 	harness.Eventually(u.T, "all nodes have the same state", func() error {
-		var first client.StateHash
+		var first admin.StateHash
 		for i, n := range u.Members {
 			v, err := n.View(u.T.Context())
 			if err != nil {

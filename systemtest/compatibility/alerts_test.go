@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
@@ -27,15 +28,15 @@ func TestSystemReleasedAlerts(t *testing.T) {
 	c := newCluster(t, harness.Program(t), 3, "--metrics-open")
 	must(t, c.Open(t.Context()))
 	c.addStandby()
-	key := get(c.admin().CreateAPIKey(t.Context(), "celery", []string{"manage *"}, 0))(t)
+	key := get(admin.New(c.admin()).CreateAPIKey(t.Context(), "celery", []string{"manage *"}, 0))(t)
 	outputOf(t, c.withKey(python(t, todaysSource(t), "testdata/celery_long_chord.py"), key))
 
 	s := &stock{t: t, c: c, api: c.admin()}
 	s.create("idle", client.QueueSettings{})
-	s.setQuota("idle", client.QuotaUpdate{Full: new(true)})
+	s.setQuota("idle", admin.QuotaUpdate{Full: new(true)})
 	s.create("full", client.QueueSettings{MaxLength: 1})
 	s.send("full", client.Message{Body: "waits"})
-	s.setQuota("full", client.QuotaUpdate{MaxBytes: new(int64(100))})
+	s.setQuota("full", admin.QuotaUpdate{MaxBytes: new(int64(100))})
 	s.create("failing", client.QueueSettings{})
 	id := s.send("failing", client.Message{Body: "dies"}).MessageID
 	s.returnJob("failing", client.ByID(id), client.ReturnOptions{Dead: true})

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/release"
@@ -35,7 +36,7 @@ func alternateApps(t *testing.T, language string) {
 	released := testProgram(t, language, releasedSource(t), "shop")
 	today := testProgram(t, language, todaysSource(t), "shop")
 	c := startNode(t, release.Program(t, release.Latest))
-	key := get(c.admin().CreateAPIKey(t.Context(), "apps", []string{"manage *"}, 0))(t)
+	key := get(admin.New(c.admin()).CreateAPIKey(t.Context(), "apps", []string{"manage *"}, 0))(t)
 	released, today = c.withKey(released, key), c.withKey(today, key)
 	upgrade := &sharedApp{t: t, api: c.admin(), name: "upgrade", first: released, second: today}
 	rollback := &sharedApp{t: t, api: c.admin(), name: "rollback", first: today, second: released}

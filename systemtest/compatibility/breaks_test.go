@@ -35,6 +35,7 @@ var intendedBreaks = []intendedBreak{
 		},
 	},
 	{changelog: "The image keeps the logins"},
+	{changelog: "are in the package `client/admin`"},
 }
 
 func TestSystemQuickBreaksAreInTheChangelog(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/release"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
@@ -70,7 +71,9 @@ func (c *cluster) hasLevel6Data() bool { return releasedSince(c.origin, release.
 // hasLevel7Data reports whether the cluster has had output, labels, claims and customer schedules from its start.
 func (c *cluster) hasLevel7Data() bool { return releasedSince(c.origin, release.Level7) }
 
-func (c *cluster) level() uint32 { return get(c.admin().ClusterNow(c.t.Context()))(c.t).Level }
+func (c *cluster) level() uint32 {
+	return get(admin.New(c.admin()).ClusterNow(c.t.Context()))(c.t).Level
+}
 
 // connect returns a client for all nodes.
 func (c *cluster) connect(config client.Config) *client.Client {
@@ -184,7 +187,7 @@ func (c *cluster) waitLevel(level uint32) {
 func (c *cluster) waitSameState() {
 	c.t.Helper()
 	must(c.t, nodes.Until(c.t.Context(), nodes.Timeout, "all nodes have the same state", func() error {
-		hashes := map[client.StateHash]bool{}
+		hashes := map[admin.StateHash]bool{}
 		for _, n := range c.Nodes {
 			v, err := n.View(c.t.Context())
 			if err != nil || len(v.StateHashes) == 0 {

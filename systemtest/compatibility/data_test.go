@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/release"
@@ -223,7 +224,7 @@ func TestSystemDirectoriesWithOldStateAreMigrated(t *testing.T) {
 			slices.Sort(bodies)
 			equal(t, "queues", names, []string{"empty", "jobs"})
 			equal(t, "jobs", bodies, []string{"four", "later", "one", "three"})
-			must(t, api.SetRights(t.Context(), "ana", []string{"look *"})) // the user exists
+			must(t, admin.New(api).SetRights(t.Context(), "ana", []string{"look *"})) // the user exists
 		})
 	}
 }
@@ -262,7 +263,7 @@ func (c *cluster) checkByteCounts() {
 	t, api := c.t, c.admin()
 	t.Helper()
 	must(t, nodes.Until(t.Context(), nodes.Timeout, "all bytes are counted", func() error {
-		quotas, err := api.Quotas(t.Context())
+		quotas, err := admin.New(api).Quotas(t.Context())
 		if err == nil && quotas.Counting {
 			err = errors.New("the cluster is still counting")
 		}
@@ -273,7 +274,7 @@ func (c *cluster) checkByteCounts() {
 		t.Errorf("%s has %d jobs, but %d bytes", order.Name, order.MessageCount, order.Bytes)
 	}
 	backup := get(os.Create(filepath.Join(t.TempDir(), recordedBackup)))(t)
-	must(t, api.Backup(t.Context(), backup, false))
+	must(t, admin.New(api).Backup(t.Context(), backup, false))
 	must(t, backup.Close())
 	c.runWithClock(c.Binary, "restore", backup.Name(), "--check")
 }

@@ -21,6 +21,7 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 )
 
@@ -64,7 +65,7 @@ func deployProgram(t *testing.T, language, source string) *exec.Cmd {
 // newDeployedApp starts a node for the App of today's library.
 func newDeployedApp(t *testing.T, language string) deployedApp {
 	program, node := deployProgram(t, language, todaysSource(t)), startNode(t, harness.Program(t))
-	key := get(node.admin().CreateAPIKey(t.Context(), "deploy", []string{"manage *"}, 0))(t)
+	key := get(admin.New(node.admin()).CreateAPIKey(t.Context(), "deploy", []string{"manage *"}, 0))(t)
 	node.request("POST", "/v1/queues", `{"name": "defaults"}`)
 	return deployedApp{t: t, node: node, language: language, url: node.Nodes[0].URL(), key: key.Key, program: program}
 }

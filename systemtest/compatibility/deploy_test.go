@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 )
 
@@ -162,7 +163,7 @@ func startWideWorker(a deployedApp) {
 	for i := range wideJobTypes {
 		queue := fmt.Sprint("wide.job", i)
 		harness.Eventually(a.t, queue+" has a worker", func() error {
-			list, err := api.Workers(a.t.Context(), queue)
+			list, err := admin.New(api).Workers(a.t.Context(), queue)
 			if err == nil && len(list.Workers) == 0 {
 				return errors.New("it has none")
 			}

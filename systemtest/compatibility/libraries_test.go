@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/release"
 )
@@ -110,7 +110,7 @@ func javaWithClient(t *testing.T, source string, args ...string) *exec.Cmd {
 }
 
 // withKey lets a program of a library use the cluster.
-func (c *cluster) withKey(cmd *exec.Cmd, key client.APIKey) *exec.Cmd {
+func (c *cluster) withKey(cmd *exec.Cmd, key admin.APIKey) *exec.Cmd {
 	cmd.Env = append(cmd.Env, "FASTQUEUE_URL="+strings.Join(c.URLs(0), ","), "FASTQUEUE_API_KEY="+key.Key)
 	return cmd
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/release"
 	"github.com/fastqueue/fastqueue/systemtest/torture/clock"
 )
@@ -103,7 +104,7 @@ func recordData(t *testing.T, commit, logStore string) []byte {
 	output(t, dir, "cp", "-pR", recordedNode, c.Nodes[0].DataDir)
 	c.start(c.Binary, c.Nodes...)
 	backup := get(os.Create(filepath.Join(dir, recordedBackup)))(t)
-	must(t, c.admin().Backup(t.Context(), backup, false))
+	must(t, admin.New(c.admin()).Backup(t.Context(), backup, false))
 	must(t, backup.Close())
 	c.kill(c.Nodes...)
 

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
@@ -36,14 +36,14 @@ func (c *cluster) waitStandby() {
 	c.t.Helper()
 	ctx, api := c.t.Context(), c.admin()
 	var applied uint64
-	for _, m := range get(api.ClusterNow(ctx))(c.t).Members {
+	for _, m := range get(admin.New(api).ClusterNow(ctx))(c.t).Members {
 		applied = max(applied, m.AppliedIndex)
 	}
-	follows := func(m client.Member) bool {
+	follows := func(m admin.Member) bool {
 		return m.Standby && !m.Voter && m.Up && m.AppliedIndex >= applied
 	}
 	must(c.t, nodes.Until(ctx, nodes.CatchUpTimeout, "the standby follows", func() error {
-		view, err := api.ClusterNow(ctx)
+		view, err := admin.New(api).ClusterNow(ctx)
 		if err == nil && !slices.ContainsFunc(view.Members, follows) {
 			err = fmt.Errorf("it lacks log entry %d: %s", applied, view.Summary)
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/coder/websocket/wsjson"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/fixture"
 	"github.com/fastqueue/fastqueue/systemtest/release"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
@@ -55,7 +56,7 @@ func (s *level2Stock) useData() {
 	if s.issuerToken == "" {
 		return // the issuer of a recorded stock no longer runs
 	}
-	caller := get(s.c.connect(client.Config{Token: s.issuerToken}).Caller(s.t.Context()))(s.t)
+	caller := get(admin.New(s.c.connect(client.Config{Token: s.issuerToken})).Caller(s.t.Context()))(s.t)
 	equal(s.t, "rights from an issuer", caller.Can, []string{"look " + s.n("*")})
 }
 
@@ -172,13 +173,13 @@ func (s *level2Stock) useSets() {
 // storeAccess leaves an issuer and a key without SQS. The recordings up to 0.7 also have a key that a user owns.
 func (s *level2Stock) storeAccess() {
 	ctx := s.t.Context()
-	issuer := client.IssuerSettings{
+	issuer := admin.IssuerSettings{
 		Audience: "queue", Login: true, Scopes: []string{"groups"}, ClientSecret: new("a client secret"),
-		Rules: []client.IssuerRule{{Claims: map[string]string{"groups": "op*"}, Can: []string{"look " + s.n("*")}}},
+		Rules: []admin.IssuerRule{{Claims: map[string]string{"groups": "op*"}, Can: []string{"look " + s.n("*")}}},
 	}
 	issuer.URL, s.issuerToken = fixture.StartIssuer(s.t)
-	get(s.api.SetIssuer(ctx, s.n("issuer"), issuer))(s.t)
-	get(s.api.CreateAPIKeyWith(ctx, s.n("no-sqs"), client.APIKeySettings{Can: []string{"look *"}}))(s.t)
+	get(admin.New(s.api).SetIssuer(ctx, s.n("issuer"), issuer))(s.t)
+	get(admin.New(s.api).CreateAPIKeyWith(ctx, s.n("no-sqs"), admin.APIKeySettings{Can: []string{"look *"}}))(s.t)
 }
 
 // celery runs a step of celery_results.py with the library in source.

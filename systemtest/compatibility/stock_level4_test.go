@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
@@ -140,22 +141,22 @@ const stalledQueue = "team.stalled"
 
 var largeStep = strings.Repeat("x", 1000)
 
-func (s *stock) setQuota(prefix string, u client.QuotaUpdate) client.Quota {
+func (s *stock) setQuota(prefix string, u admin.QuotaUpdate) admin.Quota {
 	s.t.Helper()
-	return get(s.api.SetQuota(s.t.Context(), s.n(prefix), u))(s.t)
+	return get(admin.New(s.api).SetQuota(s.t.Context(), s.n(prefix), u))(s.t)
 }
 
 // storeQuotas leaves a quota that is marked as full, and one whose queue is stalled: a job has
 // grown far beyond the quota and now sleeps, and another job has not begun.
 func (s *level4Stock) storeQuotas() {
 	s.create("closed.jobs", client.QueueSettings{})
-	s.setQuota("closed.", client.QuotaUpdate{Full: new(true), MaxObjects: new(int64(1))})
+	s.setQuota("closed.", admin.QuotaUpdate{Full: new(true), MaxObjects: new(int64(1))})
 
 	s.create(stalledQueue, client.QueueSettings{VisibilityTimeout: hour})
 	for _, body := range []string{"grown", "behind"} {
 		s.ids[body] = s.send(stalledQueue, client.Message{Body: body}).MessageID
 	}
-	s.setQuota("team.", client.QuotaUpdate{MaxBytes: new(int64(10))})
+	s.setQuota("team.", admin.QuotaUpdate{MaxBytes: new(int64(10))})
 	receipt := s.receive(stalledQueue, "grown")[0].ReceiptHandle
 	for _, name := range []string{"first", "second"} {
 		step := client.StepOutcome{Name: name, Value: largeStep}
@@ -192,6 +193,6 @@ func (s *level4Stock) useQuotas() {
 	if s.c.hasLevel5Data() {
 		finishBehind()
 	}
-	raised := client.QuotaUpdate{MaxBytes: new(int64(1 << 20))}
+	raised := admin.QuotaUpdate{MaxBytes: new(int64(1 << 20))}
 	equal(t, "bytes of a quota without jobs", s.setQuota("team.", raised).Bytes, 0)
 }

@@ -2,7 +2,10 @@
 
 package compatibility
 
-import "github.com/fastqueue/fastqueue/client"
+import (
+	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
+)
 
 // level5Stock is the part of a stock that needs level 5.
 type level5Stock struct{ *sagaStock }
@@ -121,7 +124,7 @@ func (s *level5Stock) storeBorrowedBytes() {
 		s.send("ads.parse", client.Message{Body: "a"})
 	}
 	s.send("ads.index", client.Message{Body: "x"})
-	s.setQuota("ads.", client.QuotaUpdate{MaxBytes: new(int64(300))})
+	s.setQuota("ads.", admin.QuotaUpdate{MaxBytes: new(int64(300))})
 	must(s.t, s.handOn("ads.parse", "a", "ads.store", "borrowed"))
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
@@ -282,7 +283,7 @@ func (s *level7Stock) storeAuditDetails() {
 
 func (s *level7Stock) useAuditDetails() {
 	var got []string
-	for _, r := range collect(s.t, s.api.Audit(s.t.Context(), client.AuditFilter{Queue: s.n("audited")})) {
+	for _, r := range collect(s.t, admin.New(s.api).Audit(s.t.Context(), admin.AuditFilter{Queue: s.n("audited")})) {
 		got = append(got, strings.Join(slices.Concat([]string{r.Action}, r.Changes, r.MessageIDs), " "))
 	}
 	equal(s.t, "audit trail of a queue", got, []string{

@@ -20,6 +20,7 @@ import (
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
@@ -38,8 +39,8 @@ type stock struct {
 	prefix string // of all names
 
 	login, endedLogin client.Tokens
-	key, deletedKey   client.APIKey
-	joinToken         client.JoinToken
+	key, deletedKey   admin.APIKey
+	joinToken         admin.JoinToken
 	task              client.Task
 	taskMessages      int64 // in its queue
 
@@ -111,7 +112,7 @@ func (s *stock) retryTimeouts(what string, request func() error) {
 func (s *stock) register(user, password string, can ...string) {
 	s.t.Helper()
 	s.retryTimeouts("the registration", func() error {
-		err := s.api.Register(s.t.Context(), s.n(user), password, can...)
+		err := admin.New(s.api).Register(s.t.Context(), s.n(user), password, can...)
 		if codeOf(err) == client.CodeUserExists { // an attempt has succeeded after its timeout
 			return nil
 		}
@@ -123,18 +124,18 @@ func (s *stock) storeCredentials() {
 	ctx := s.t.Context()
 	s.register("ada", "her first password", "look *")
 	s.retryTimeouts("the change of a password", func() error {
-		return s.api.ResetPassword(ctx, s.n("ada"), userPassword)
+		return admin.New(s.api).ResetPassword(ctx, s.n("ada"), userPassword)
 	})
-	must(s.t, s.api.SetRights(ctx, s.n("ada"), []string{"look *", "send " + s.n("jobs"), "receive " + s.n("fi*"), "manage " + s.n("her-*"), "backup"}))
+	must(s.t, admin.New(s.api).SetRights(ctx, s.n("ada"), []string{"look *", "send " + s.n("jobs"), "receive " + s.n("fi*"), "manage " + s.n("her-*"), "backup"}))
 	for _, tokens := range []*client.Tokens{&s.login, &s.endedLogin} {
 		body := fmt.Sprintf(`{"username": %q, "password": %q}`, s.n("ada"), userPassword)
 		must(s.t, json.Unmarshal([]byte(s.c.request(http.MethodPost, "/v1/auth/login", body)), tokens))
 	}
 	s.c.request(http.MethodPost, "/v1/auth/logout", fmt.Sprintf(`{"refresh_token": %q}`, s.endedLogin.Refresh))
-	s.key = get(s.api.CreateAPIKeyWith(ctx, s.n("key"), client.APIKeySettings{Can: []string{"manage " + s.n("*")}, ExpiresInDays: 30, SQS: true}))(s.t)
-	s.deletedKey = get(s.api.CreateAPIKey(ctx, s.n("deleted"), []string{"look *"}, 0))(s.t)
-	must(s.t, s.api.DeleteAPIKey(ctx, s.deletedKey.ID))
-	s.joinToken = get(s.api.CreateJoinToken(ctx, time.Hour))(s.t)
+	s.key = get(admin.New(s.api).CreateAPIKeyWith(ctx, s.n("key"), admin.APIKeySettings{Can: []string{"manage " + s.n("*")}, ExpiresInDays: 30, SQS: true}))(s.t)
+	s.deletedKey = get(admin.New(s.api).CreateAPIKey(ctx, s.n("deleted"), []string{"look *"}, 0))(s.t)
+	must(s.t, admin.New(s.api).DeleteAPIKey(ctx, s.deletedKey.ID))
+	s.joinToken = get(admin.New(s.api).CreateJoinToken(ctx, time.Hour))(s.t)
 }
 
 func (s *stock) storeQueues() {

@@ -7,6 +7,7 @@ import (
 	"net/http"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
@@ -55,9 +56,9 @@ func (s *stock) useRestored() {
 
 func (s *stock) useLogins() {
 	ctx := s.t.Context()
-	equal(s.t, "user of an access token", get(s.c.connect(client.Config{Token: s.login.Access}).Caller(ctx))(s.t).Username, s.n("ada"))
+	equal(s.t, "user of an access token", get(admin.New(s.c.connect(client.Config{Token: s.login.Access})).Caller(ctx))(s.t).Username, s.n("ada"))
 	s.c.request(http.MethodPost, "/v1/auth/refresh", fmt.Sprintf(`{"refresh_token": %q}`, s.login.Refresh))
-	_, err := s.c.connect(client.Config{Token: s.endedLogin.Access}).Caller(ctx)
+	_, err := admin.New(s.c.connect(client.Config{Token: s.endedLogin.Access})).Caller(ctx)
 	equal(s.t, "token after its logout", codeOf(err), client.CodeUnauthenticated)
 }
 

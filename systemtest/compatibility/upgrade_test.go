@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/release"
@@ -139,7 +140,7 @@ func (u *upgrade) waitProgress() {
 func (u *upgrade) lead(n *nodes.Node) {
 	u.t.Helper()
 	must(u.t, nodes.Until(u.t.Context(), nodes.Timeout, n.Name+" leads", func() error {
-		_, err := n.API().TransferLeadership(u.t.Context(), n.Name)
+		_, err := admin.New(n.API()).TransferLeadership(u.t.Context(), n.Name)
 		return err
 	}))
 }
@@ -164,9 +165,9 @@ func (u *upgrade) joinFromSnapshot(s *stock) {
 	n.Env = []string{"FASTQUEUE_JOIN_TOKEN=" + s.joinToken.Token}
 	must(t, u.ConnectTo(n))
 	u.start(u.today, n)
-	isVoter := func(m client.Member) bool { return m.Name == n.Name && m.Voter }
+	isVoter := func(m admin.Member) bool { return m.Name == n.Name && m.Voter }
 	must(t, nodes.Until(t.Context(), nodes.Timeout, n.Name+" votes", func() error {
-		view, err := u.admin().ClusterNow(t.Context())
+		view, err := admin.New(u.admin()).ClusterNow(t.Context())
 		if err == nil && !slices.ContainsFunc(view.Members, isVoter) {
 			err = errors.New(view.Summary)
 		}

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
@@ -99,7 +100,7 @@ type worker struct {
 	*process
 	c        *cluster
 	api      *client.Client
-	key      client.APIKey
+	key      admin.APIKey
 	programs libraryPrograms
 	queue    string
 	sender   *process
@@ -111,7 +112,7 @@ type worker struct {
 
 func (c *cluster) startWorkers(all []libraryPrograms) (workers []*worker) {
 	t, api := c.t, c.admin()
-	key := get(api.CreateAPIKey(t.Context(), "workers", []string{"receive worker-*", "send worker-*"}, 0))(t)
+	key := get(admin.New(api).CreateAPIKey(t.Context(), "workers", []string{"receive worker-*", "send worker-*"}, 0))(t)
 	for _, programs := range all {
 		w := &worker{c: c, api: api, key: key, programs: programs, queue: "worker-" + programs.language}
 		w.endFile = filepath.Join(t.TempDir(), "end")
@@ -142,7 +143,7 @@ func (w *worker) waitProgress() {
 		if w.count(line) == 0 {
 			return fmt.Errorf("it has not printed %q", line)
 		}
-		list, err := w.api.Workers(w.t.Context(), w.queue)
+		list, err := admin.New(w.api).Workers(w.t.Context(), w.queue)
 		if err == nil && len(list.Workers) == 0 {
 			err = errors.New("it has no subscription")
 		}

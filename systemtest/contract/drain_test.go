@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
@@ -32,9 +33,9 @@ func (s *scene) drains(body string) *nodes.Process {
 	return w
 }
 
-func (s *scene) listedWorkers() []client.Worker {
+func (s *scene) listedWorkers() []admin.Worker {
 	s.Helper()
-	list, err := s.admin.Workers(s.Context(), s.queue)
+	list, err := admin.New(s.admin).Workers(s.Context(), s.queue)
 	must(s.T, err)
 	return list.Workers
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
@@ -141,7 +142,7 @@ func followUpAwaitsItsTarget(s *scene) {
 	s.waitsFor(forbidden, "forbidden")
 	_, err := s.admin.CreateQueue(s.Context(), missing.queue, client.QueueSettings{})
 	must(s.T, err)
-	_, err = s.admin.UpdateAPIKey(s.Context(), s.key.ID, client.APIKeyUpdate{Can: append(s.key.Can, "send "+forbidden.queue)})
+	_, err = admin.New(s.admin).UpdateAPIKey(s.Context(), s.key.ID, admin.APIKeyUpdate{Can: append(s.key.Can, "send "+forbidden.queue)})
 	must(s.T, err)
 	for name, target := range map[string]*scene{"missing": missing, "forbidden": forbidden} {
 		s.isDone(name, "")

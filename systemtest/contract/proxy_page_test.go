@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
@@ -49,7 +50,7 @@ func TestSystemWorkerOutlivesPagesOfProxy(t *testing.T) {
 			s.ranOnce("long")
 			within(s.T, nodes.Timeout, "the worker uses the stream again", func() bool { return s.proxy.usedStreams.Load() > 1 })
 
-			must(s.T, s.admin.DeleteAPIKey(s.Context(), s.key.ID))
+			must(s.T, admin.New(s.admin).DeleteAPIKey(s.Context(), s.key.ID))
 			s.send("late ok")
 			s.endsWith(w, "401 ")
 		}})

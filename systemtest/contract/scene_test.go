@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
@@ -26,7 +27,7 @@ type scene struct {
 	variant
 	admin   *client.Client
 	queue   string
-	key     client.APIKey
+	key     admin.APIKey
 	proxy   *proxy
 	urls    string       // for the workers
 	app     *application // of the latest worker, if it posts
@@ -45,7 +46,7 @@ func newScene(t *testing.T, c *cluster, v variant) *scene {
 	s.proxy = newProxy(t, c.Nodes, v.noUpgrade)
 	s.urls = "http://" + s.proxy.address
 	var err error
-	s.key, err = s.admin.CreateAPIKey(t.Context(), s.queue, []string{"receive " + s.queue}, 0)
+	s.key, err = admin.New(s.admin).CreateAPIKey(t.Context(), s.queue, []string{"receive " + s.queue}, 0)
 	must(t, err)
 	s.output, err = os.OpenFile(filepath.Join(s.dir, "output"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	must(t, err)
@@ -88,7 +89,7 @@ func (s *scene) allow(right string, to ...*scene) {
 		rights = append(rights, right+" "+other.queue)
 	}
 	var err error
-	s.key, err = s.admin.CreateAPIKey(s.Context(), fmt.Sprint("key-", scenes.Add(1)), rights, 0)
+	s.key, err = admin.New(s.admin).CreateAPIKey(s.Context(), fmt.Sprint("key-", scenes.Add(1)), rights, 0)
 	must(s.T, err)
 }
 

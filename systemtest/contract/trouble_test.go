@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
@@ -104,7 +105,7 @@ func TestSystemWorkerSaysWhyItEnds(t *testing.T) {
 	runChecks(t,
 		check{name: "revoked key", run: func(s *scene) {
 			endsAfter(s, "401 ", func() {
-				must(s.T, s.admin.DeleteAPIKey(s.Context(), s.key.ID))
+				must(s.T, admin.New(s.admin).DeleteAPIKey(s.Context(), s.key.ID))
 				s.send("late ok")
 			})
 			s.isUnused("late")

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/fixture"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 )
@@ -82,7 +83,7 @@ func TestSystemProxyHidesAFailedNode(t *testing.T) {
 		}
 		return nil
 	})
-	if _, err := p.ClientOf(c, nil).Cluster(t.Context()); err != nil {
+	if _, err := admin.New(p.ClientOf(c, nil)).Cluster(t.Context()); err != nil {
 		t.Errorf("the view of a node that is not ready: %v", err)
 	}
 }

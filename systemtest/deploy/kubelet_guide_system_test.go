@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/internal/version"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/kubernetes"
@@ -74,7 +74,7 @@ func TestSystemKubeletGuide(t *testing.T) {
 		o.awaitVoters(3)
 	})
 	for _, member := range o.status().Members {
-		kept := slices.ContainsFunc(before, func(old client.Member) bool { return old.ID == member.ID })
+		kept := slices.ContainsFunc(before, func(old admin.Member) bool { return old.ID == member.ID })
 		if kept == (member.Name == "fastqueue-1") {
 			t.Errorf("%s has its old data directory: %t", member.Name, kept)
 		}

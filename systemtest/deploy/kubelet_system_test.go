@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/internal/version"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/kubernetes"
@@ -126,7 +127,7 @@ func (o *operator) clientConfig() client.Config {
 }
 
 // status returns the cluster as one of its nodes sees it.
-func (o *operator) status() (status client.Cluster) {
+func (o *operator) status() (status admin.Cluster) {
 	o.t.Helper()
 	must(o.t, json.Unmarshal([]byte(o.admin("fastqueue cluster status --output json")), &status))
 	return status

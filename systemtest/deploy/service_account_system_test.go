@@ -15,6 +15,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/fixture"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/kubernetes"
@@ -122,7 +123,7 @@ func (a *accounts) onlyReceives() {
 			"another queue":  api.Work(ctx, "other", client.WorkerOptions{}, nil),
 			"create a queue": errorOf(api.CreateQueue(ctx, "new", client.QueueSettings{})),
 			"delete a queue": api.DeleteQueue(ctx, "emails"),
-			"list issuers":   errorOf(api.Issuers(ctx)),
+			"list issuers":   errorOf(admin.New(api).Issuers(ctx)),
 		} {
 			if err == nil || unlessCode(err, client.CodeForbidden) != nil {
 				a.T.Errorf("%s with protocol %d: %v, want forbidden", what, protocol, err)
@@ -144,8 +145,8 @@ func unlessCode(err error, code string) error {
 
 // trust lets only one service account receive from the queues of the workers.
 func (a *accounts) trust(account string) {
-	_, err := a.admin.SetIssuer(a.T.Context(), "kubernetes", client.IssuerSettings{URL: a.k.URL, Audience: "fastqueue", Kubernetes: true,
-		Rules: []client.IssuerRule{{Claims: map[string]string{"sub": "system:serviceaccount:shop:" + account}, Can: []string{"receive emails*"}}}})
+	_, err := admin.New(a.admin).SetIssuer(a.T.Context(), "kubernetes", admin.IssuerSettings{URL: a.k.URL, Audience: "fastqueue", Kubernetes: true,
+		Rules: []admin.IssuerRule{{Claims: map[string]string{"sub": "system:serviceaccount:shop:" + account}, Can: []string{"receive emails*"}}}})
 	must(a.T, err)
 }
 

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/fixture"
 )
 
@@ -106,7 +107,7 @@ func NewReader(t *testing.T, flags ...string) *Reader {
 	t.Helper()
 	c := StartCluster(t, 1, flags...)
 	r := &Reader{&Page{Shell: NewShell(t, c.Members[0])}, c.Client(0)}
-	key, err := r.Client.CreateAPIKey(t.Context(), "reader", []string{"manage *"}, 0)
+	key, err := admin.New(r.Client).CreateAPIKey(t.Context(), "reader", []string{"manage *"}, 0)
 	Must(t, err)
 	r.Env = append(r.Env, "FASTQUEUE_API_KEY="+key.Key, "PATH="+filepath.Dir(r.Binary)+":"+os.Getenv("PATH"))
 	return r

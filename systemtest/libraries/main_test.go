@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
@@ -71,10 +72,10 @@ func startCluster(t *testing.T, binary string, size int, queues ...string) *clus
 	if len(queues) == 0 {
 		rights = []string{"manage *"}
 	}
-	admin := harness.AdminClient(t, c)
-	key, err := admin.CreateAPIKey(t.Context(), "application", rights, 0)
+	asAdmin := harness.AdminClient(t, c)
+	key, err := admin.New(asAdmin).CreateAPIKey(t.Context(), "application", rights, 0)
 	must(t, err)
-	return &cluster{c, admin, key.Key}
+	return &cluster{c, asAdmin, key.Key}
 }
 
 // lead makes a node the leader.
@@ -85,7 +86,7 @@ func (c *cluster) lead(t *testing.T, n *nodes.Node) {
 		if err != nil || leader == n {
 			return err
 		}
-		_, err = c.admin.TransferLeadership(t.Context(), n.Name)
+		_, err = admin.New(c.admin).TransferLeadership(t.Context(), n.Name)
 		return fmt.Errorf("%s led, and the transfer returned %v", leader.Name, err)
 	}))
 }

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
@@ -61,7 +62,7 @@ func (m mixedApp) command(t *testing.T, language, app, command string, env ...st
 // useKey gives later programs an API key with these permissions.
 func (c *cluster) useKey(t *testing.T, name string, permissions ...string) {
 	t.Helper()
-	key, err := c.admin.CreateAPIKey(t.Context(), name, permissions, 0)
+	key, err := admin.New(c.admin).CreateAPIKey(t.Context(), name, permissions, 0)
 	must(t, err)
 	c.key = key.Key
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
@@ -55,7 +56,7 @@ func startBadDay(t *testing.T, versions shopVersions) *badDay {
 		})
 		must(t, err)
 	}
-	key, err := d.admin.CreateAPIKey(t.Context(), "shop", []string{"manage shop.*"}, 0)
+	key, err := admin.New(d.admin).CreateAPIKey(t.Context(), "shop", []string{"manage shop.*"}, 0)
 	must(t, err)
 	d.services = &services{random: rand.New(rand.NewPCG(2, 2)), ledgers: map[string]*ledger{}}
 	server := httptest.NewServer(d.services)
@@ -174,7 +175,7 @@ func (d *badDay) killNode() {
 // reachQuota keeps the shop far above its quota, until customers have been rejected for a while.
 func (d *badDay) reachQuota() {
 	before := d.rejected.Load()
-	_, err := d.admin.SetQuota(d.t.Context(), "shop.", client.QuotaUpdate{MaxBytes: new(int64(1024))})
+	_, err := admin.New(d.admin).SetQuota(d.t.Context(), "shop.", admin.QuotaUpdate{MaxBytes: new(int64(1024))})
 	must(d.t, err)
 	harness.EventuallyWithin(d.t, time.Minute, "the quota rejects orders", func() error {
 		if n := d.rejected.Load() - before; n < 200 {
@@ -182,7 +183,7 @@ func (d *badDay) reachQuota() {
 		}
 		return nil
 	})
-	must(d.t, d.admin.DeleteQuota(d.t.Context(), "shop."))
+	must(d.t, admin.New(d.admin).DeleteQuota(d.t.Context(), "shop."))
 }
 
 func (d *badDay) deadOrders() []client.Peeked {

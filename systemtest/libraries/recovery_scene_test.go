@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
@@ -47,13 +48,13 @@ type scene struct {
 
 func newScene(t *testing.T, l recoveryLanguage, program shopProgram) *scene {
 	node := harness.StartNodes(t, harness.Program(t), 1, "--disk-reserve=64MiB", "--test-clock")
-	admin := harness.AdminClient(t, node)
-	key, err := admin.CreateAPIKey(t.Context(), "application", []string{"manage *"}, 0)
+	asAdmin := harness.AdminClient(t, node)
+	key, err := admin.New(asAdmin).CreateAPIKey(t.Context(), "application", []string{"manage *"}, 0)
 	must(t, err)
 	api := newScriptedServices()
 	server := httptest.NewServer(api)
 	t.Cleanup(server.Close)
-	return &scene{cluster: &cluster{node, admin, key.Key}, t: t, language: l, program: program,
+	return &scene{cluster: &cluster{node, asAdmin, key.Key}, t: t, language: l, program: program,
 		api: api, url: server.URL, lease: 30}
 }
 

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/sandbox"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
@@ -59,7 +60,7 @@ func TestSystemArm64(t *testing.T) {
 	for _, leader := range []string{"n1", "n3"} {
 		c.lead(leader)
 		runLimitedJobs(t, c.config(leader))
-		c.await(leader+" still leads", func(s client.Cluster) bool { return s.Leader == leader }, leader)
+		c.await(leader+" still leads", func(s admin.Cluster) bool { return s.Leader == leader }, leader)
 		c.compareHashes()
 
 		c.admin(fmt.Sprintf("fastqueue backup %s.fqb --url https://%[1]s:9080", leader))
@@ -144,13 +145,13 @@ func runLimitedJobs(t *testing.T, config client.Config) {
 func (c *cluster) compareHashes() {
 	c.t.Helper()
 	harness.EventuallyWithin(c.t, nodes.CatchUpTimeout, "the nodes have equal state hashes", func() error {
-		var latest []client.StateHash
+		var latest []admin.StateHash
 		for _, name := range names {
 			status, err := c.status(name)
 			if err != nil || len(status.StateHashes) == 0 {
 				return fmt.Errorf("%s has no state hash (%v)", name, err)
 			}
-			latest = append(latest, slices.MaxFunc(status.StateHashes, func(a, b client.StateHash) int { return cmp.Compare(a.Index, b.Index) }))
+			latest = append(latest, slices.MaxFunc(status.StateHashes, func(a, b admin.StateHash) int { return cmp.Compare(a.Index, b.Index) }))
 		}
 		for _, other := range latest[1:] {
 			if other.Index != latest[0].Index {

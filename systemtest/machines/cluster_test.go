@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/sandbox"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
@@ -118,7 +119,7 @@ func (c *cluster) config(names ...string) client.Config {
 }
 
 // status returns the cluster as one node sees it.
-func (c *cluster) status(name string) (status client.Cluster, err error) {
+func (c *cluster) status(name string) (status admin.Cluster, err error) {
 	out, err := c.shell.Try(c.exports + "\nfastqueue cluster status --output json --url https://" + name + ":9080")
 	if out == "" {
 		return status, err
@@ -127,7 +128,7 @@ func (c *cluster) status(name string) (status client.Cluster, err error) {
 }
 
 // await waits until the status of each of these nodes meets a condition.
-func (c *cluster) await(what string, condition func(client.Cluster) bool, names ...string) {
+func (c *cluster) await(what string, condition func(admin.Cluster) bool, names ...string) {
 	c.t.Helper()
 	harness.EventuallyWithin(c.t, nodes.CatchUpTimeout, what, func() error {
 		for _, name := range names {
@@ -142,7 +143,7 @@ func (c *cluster) await(what string, condition func(client.Cluster) bool, names 
 
 func (c *cluster) awaitHealth() {
 	c.t.Helper()
-	c.await("the cluster is healthy", func(s client.Cluster) bool { return strings.HasPrefix(s.Summary, healthy) }, names...)
+	c.await("the cluster is healthy", func(s admin.Cluster) bool { return strings.HasPrefix(s.Summary, healthy) }, names...)
 }
 
 // lead makes a node the leader of a healthy cluster.
@@ -152,7 +153,7 @@ func (c *cluster) lead(name string) {
 	if status, err := c.status(name); err != nil || status.Leader != name {
 		c.admin("fastqueue cluster transfer " + name)
 	}
-	c.await(name+" leads", func(s client.Cluster) bool { return s.Leader == name }, names...)
+	c.await(name+" leads", func(s admin.Cluster) bool { return s.Leader == name }, names...)
 }
 
 // awaitWrite waits until a node confirms a send.

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/sandbox"
 	"github.com/fastqueue/fastqueue/systemtest/traffic"
@@ -39,8 +39,8 @@ func TestSystemMachinesLoseNoJobInPartitions(t *testing.T) {
 		c.lead(partition.leader)
 		jobs.During(partition.what, func() {
 			partition.begin()
-			c.await("n2 has a leader, and misses n1", func(s client.Cluster) bool {
-				missed := slices.ContainsFunc(s.Members, func(m client.Member) bool { return m.Name == "n1" && !m.Up })
+			c.await("n2 has a leader, and misses n1", func(s admin.Cluster) bool {
+				missed := slices.ContainsFunc(s.Members, func(m admin.Member) bool { return m.Name == "n1" && !m.Up })
 				return missed && s.Leader != "" && s.Leader != "n1"
 			}, "n2")
 			jobs.AwaitSends("library")

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 )
 
 // A filter gets the body of each send. It can delay the request, and returns the status of its own
@@ -128,7 +129,7 @@ func rejectedBatchGetsErrorOfNode(mayUseQueue bool) func(*scene) {
 			rights, want = append(rights, "send "+missing), "not found"
 		}
 		var err error
-		s.key, err = s.admin.CreateAPIKey(s.Context(), newName(), rights, 0)
+		s.key, err = admin.New(s.admin).CreateAPIKey(s.Context(), newName(), rights, 0)
 		must(s.T, err)
 		others, odd := s.sendBurst(func(r *http.Request, body string) int {
 			r.URL.Path = strings.Replace(r.URL.Path, s.queue, missing, 1)

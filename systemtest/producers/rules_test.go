@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/fixture"
 )
 
@@ -46,7 +47,7 @@ func repeatsAsSameCaller(s *scene) {
 		s.expect(kind+" whose key is replaced", pending, success)
 
 		pending = s.heldSend(kind, "MessageId")
-		must(s.T, s.admin.DeleteAPIKey(s.Context(), s.key.ID))
+		must(s.T, admin.New(s.admin).DeleteAPIKey(s.Context(), s.key.ID))
 		s.useKey(s.newKey())
 		s.proxy.show("")
 		s.expect(kind+" whose key is revoked", pending, client.Unknown)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 )
 
@@ -62,7 +63,7 @@ type scene struct {
 	library library
 	admin   *client.Client
 	queue   string
-	key     client.APIKey
+	key     admin.APIKey
 	proxy   *proxy
 
 	retryTimeout time.Duration // of a driver behind a gateway; 0: forever
@@ -83,7 +84,7 @@ func newScene(t *testing.T, l library, admin *client.Client, node string) *scene
 
 func (s *scene) newKey() string {
 	var err error
-	s.key, err = s.admin.CreateAPIKey(s.Context(), newName(), []string{"manage " + s.queue}, 0)
+	s.key, err = admin.New(s.admin).CreateAPIKey(s.Context(), newName(), []string{"manage " + s.queue}, 0)
 	must(s.T, err)
 	return s.key.Key
 }

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
@@ -79,7 +80,7 @@ func start(b *testing.B, size int) *cluster {
 		must(b, c.Close())
 	})
 	must(b, c.Open(b.Context()))
-	key, err := c.Nodes[0].API().CreateAPIKey(b.Context(), "scale", []string{"manage *"}, 0)
+	key, err := admin.New(c.Nodes[0].API()).CreateAPIKey(b.Context(), "scale", []string{"manage *"}, 0)
 	must(b, err)
 	c.key = key.Key
 	c.api = c.connect(0, client.Automatic)

@@ -18,6 +18,7 @@ import (
 	"github.com/coder/websocket"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
@@ -77,7 +78,7 @@ func measureWorkers(c *cluster, workers, queues int) {
 	})
 	c.get("/metrics", "fastqueue_subscriptions")
 	c.step("list the workers", 1, func() {
-		if list, err := c.api.Workers(ctx, name(0)); err != nil || len(list.Workers) != workers/queues {
+		if list, err := admin.New(c.api).Workers(ctx, name(0)); err != nil || len(list.Workers) != workers/queues {
 			c.b.Fatalf("%d workers are listed: %v", len(list.Workers), err)
 		}
 	})

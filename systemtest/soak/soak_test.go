@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
@@ -59,11 +60,11 @@ func TestSystemSoak(t *testing.T) {
 		n.Env = append(n.Env, "GOGC=30")
 	}
 	harness.Must(t, cluster.Open(t.Context()))
-	admin := harness.AdminClient(t, cluster)
-	_, err := admin.SetQuota(t.Context(), "soak-", client.QuotaUpdate{MaxBytes: new(int64(1 << 30))})
+	asAdmin := harness.AdminClient(t, cluster)
+	_, err := admin.New(asAdmin).SetQuota(t.Context(), "soak-", admin.QuotaUpdate{MaxBytes: new(int64(1 << 30))})
 	harness.Must(t, err)
 	permissions := []string{"manage soak-*", "send soak-*", "receive soak-*"}
-	key, err := admin.CreateAPIKey(t.Context(), "soak", permissions, 0) // a token would expire
+	key, err := admin.New(asAdmin).CreateAPIKey(t.Context(), "soak", permissions, 0) // a token would expire
 	harness.Must(t, err)
 	config := client.Config{URLs: cluster.URLs(0), APIKey: key.Key, RetryTimeout: 30 * time.Second}
 	steady := harness.NewClient(t, cluster, config)

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 )
 
@@ -56,7 +57,7 @@ With --sqs, the key also works for Amazon SQS clients. The nodes must know that 
 			return checkRights(can)
 		},
 	}, &out, func(c *cobra.Command, api *client.Client, args []string) error {
-		k, err := api.CreateAPIKeyWith(c.Context(), args[0], client.APIKeySettings{Can: can, ExpiresInDays: days, SQS: forSQS})
+		k, err := admin.New(api).CreateAPIKeyWith(c.Context(), args[0], admin.APIKeySettings{Can: can, ExpiresInDays: days, SQS: forSQS})
 		if err != nil {
 			return fmt.Errorf("create API key %s: %w", args[0], err)
 		}
@@ -80,7 +81,7 @@ With --sqs, the key also works for Amazon SQS clients. The nodes must know that 
 const daysUsage = "days until the key expires, from now on; 0 means never"
 
 // describeAPIKey says what a key can do, and for how long.
-func describeAPIKey(k *client.APIKey) string {
+func describeAPIKey(k *admin.APIKey) string {
 	expires := "never expires"
 	if k.Expires != nil {
 		expires = "expires " + cli.ShownTime(k.Expires)
@@ -123,14 +124,14 @@ The rights of --can replace all rights of the key. They apply to its next reques
 			return checkRights(can)
 		},
 	}, &out, func(c *cobra.Command, api *client.Client, args []string) error {
-		change := client.APIKeyUpdate{Can: can}
+		change := admin.APIKeyUpdate{Can: can}
 		if c.Flags().Changed("expires-in-days") {
 			change.ExpiresInDays = &days
 		}
 		if cli.IsTyped(c.Flag("sqs")) {
 			change.SQS = &forSQS
 		}
-		k, err := api.UpdateAPIKey(c.Context(), args[0], change)
+		k, err := admin.New(api).UpdateAPIKey(c.Context(), args[0], change)
 		if err != nil {
 			return fmt.Errorf("update API key %s: %w", args[0], err)
 		}
@@ -152,11 +153,11 @@ func newAPIKeyListCommand() *cobra.Command {
   fastqueue auth api-key list --created-by ada`,
 		Args: cobra.NoArgs,
 	}, &out, func(c *cobra.Command, api *client.Client, _ []string) error {
-		keys, err := cli.Collect(api.APIKeys(c.Context(), createdBy))
+		keys, err := cli.Collect(admin.New(api).APIKeys(c.Context(), createdBy))
 		if err != nil {
 			return fmt.Errorf("list API keys: %w", err)
 		}
-		return out.Print(c.OutOrStdout(), map[string][]client.APIKey{"api_keys": keys}, func(t *tabwriter.Writer) { apiKeyTable(t, keys) })
+		return out.Print(c.OutOrStdout(), map[string][]admin.APIKey{"api_keys": keys}, func(t *tabwriter.Writer) { apiKeyTable(t, keys) })
 	})
 	c.Flags().StringVar(&createdBy, "created-by", "", "list only the API keys that this user has created")
 	return c
@@ -173,8 +174,8 @@ func checkKeyIDs(ids []string) error {
 }
 
 // apiKeyTable has a column for owners only if a key has one.
-func apiKeyTable(t *tabwriter.Writer, keys []client.APIKey) {
-	owned := slices.ContainsFunc(keys, func(k client.APIKey) bool { return k.Owner != "" })
+func apiKeyTable(t *tabwriter.Writer, keys []admin.APIKey) {
+	owned := slices.ContainsFunc(keys, func(k admin.APIKey) bool { return k.Owner != "" })
 	row := func(columns, owner string) {
 		if owned {
 			columns += "\t" + cmp.Or(owner, "-")
@@ -204,7 +205,7 @@ func newAPIKeyDeleteCommand() *cobra.Command {
 		PreRunE: func(_ *cobra.Command, args []string) error { return checkKeyIDs(args) },
 	}, nil, func(c *cobra.Command, api *client.Client, args []string) error {
 		for i, id := range args {
-			if err := api.DeleteAPIKey(c.Context(), id); err != nil {
+			if err := admin.New(api).DeleteAPIKey(c.Context(), id); err != nil {
 				return cli.AfterSome(i, fmt.Errorf("delete API key %s: %w", id, err))
 			}
 			c.PrintErrf("Deleted the API key %s.\n", id)

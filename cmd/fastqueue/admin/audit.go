@@ -10,12 +10,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 )
 
 func NewAuditCommand() *cobra.Command {
 	var out cli.Output
-	var filter client.AuditFilter
+	var filter admin.AuditFilter
 	var follow bool
 	c := cli.NewAPICommand(&cobra.Command{
 		Use:   "audit",
@@ -29,7 +30,7 @@ node. Sending and receiving messages is not recorded. Equal requests within a mi
 		Args: cobra.NoArgs,
 	}, &out, func(c *cobra.Command, api *client.Client, _ []string) error {
 		show := func() error {
-			records, err := cli.Collect(api.Audit(c.Context(), filter))
+			records, err := cli.Collect(admin.New(api).Audit(c.Context(), filter))
 			if err != nil {
 				return fmt.Errorf("audit trail: %w", err)
 			}
@@ -40,7 +41,7 @@ node. Sending and receiving messages is not recorded. Equal requests within a mi
 			if len(records) > 0 {
 				filter.After = records[len(records)-1].ID
 			}
-			return out.Print(c.OutOrStdout(), map[string][]client.AuditRecord{"records": records}, func(t *tabwriter.Writer) {
+			return out.Print(c.OutOrStdout(), map[string][]admin.AuditRecord{"records": records}, func(t *tabwriter.Writer) {
 				printAudit(t, records, isFirst)
 			})
 		}
@@ -64,7 +65,7 @@ node. Sending and receiving messages is not recorded. Equal requests within a mi
 }
 
 // printAudit prints a line for each record. The columns have a smallest width, so that the lines of --follow are aligned.
-func printAudit(t *tabwriter.Writer, records []client.AuditRecord, withTitle bool) {
+func printAudit(t *tabwriter.Writer, records []admin.AuditRecord, withTitle bool) {
 	const line = "%-20s\t%-10s\t%-19s\t%-24s\t%-15s\t%s\n"
 	if withTitle {
 		fmt.Fprintf(t, line, "TIME", "BY", "ACTION", "TARGET", "FROM", "RESULT")
@@ -76,7 +77,7 @@ func printAudit(t *tabwriter.Writer, records []client.AuditRecord, withTitle boo
 }
 
 // auditResult says what is special about the requests of a record.
-func auditResult(r *client.AuditRecord) string {
+func auditResult(r *admin.AuditRecord) string {
 	result := slices.Concat(r.Changes, r.MessageIDs)
 	if r.Error != "" {
 		result = append(result, "rejected: "+r.Error)

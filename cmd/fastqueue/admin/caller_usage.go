@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 )
 
@@ -25,7 +26,7 @@ that are open now. API KEY is the ID for "fastqueue auth api-key". Invalid crede
   fastqueue cluster callers -o json`,
 		Args: cobra.NoArgs,
 	}, &out, func(c *cobra.Command, api *client.Client, _ []string) error {
-		list, err := api.Callers(c.Context())
+		list, err := admin.New(api).Callers(c.Context())
 		if err != nil {
 			return fmt.Errorf("callers: %w", err)
 		}

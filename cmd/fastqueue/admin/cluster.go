@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 )
 
@@ -45,7 +46,7 @@ the old directory, copy the file admin-password: it may be the only copy of that
 				return err
 			}
 		}
-		if err := api.RemoveMember(c.Context(), name); err != nil {
+		if err := admin.New(api).RemoveMember(c.Context(), name); err != nil {
 			return fmt.Errorf("remove %s: %w", name, err)
 		}
 		fmt.Fprintf(c.OutOrStdout(), "%s is no longer a member of the cluster. Stop it if it runs. It can only return with an empty data directory.\n"+
@@ -72,7 +73,7 @@ Requests wait during the transfer, and none is lost. The former leader stays a m
 		if len(args) > 0 {
 			name = args[0]
 		}
-		leader, err := api.TransferLeadership(c.Context(), name)
+		leader, err := admin.New(api).TransferLeadership(c.Context(), name)
 		if err != nil {
 			return fmt.Errorf("transfer leadership: %w", err)
 		}
@@ -94,7 +95,7 @@ sends one message.`,
 		Example: "  fastqueue cluster resume",
 		Args:    cobra.NoArgs,
 	}, &out, func(c *cobra.Command, api *client.Client, _ []string) error {
-		wasPaused, err := api.ResumeCluster(c.Context())
+		wasPaused, err := admin.New(api).ResumeCluster(c.Context())
 		if err != nil {
 			return fmt.Errorf("resume the cluster: %w", err)
 		}
@@ -133,7 +134,7 @@ tokens stay valid.`,
   fastqueue join n1:9081 --token-file join-token --data-dir fastqueue-data-4`,
 		Args: cobra.NoArgs,
 	}, &out, func(c *cobra.Command, api *client.Client, _ []string) error {
-		token, err := api.CreateJoinToken(c.Context(), expiresIn)
+		token, err := admin.New(api).CreateJoinToken(c.Context(), expiresIn)
 		if err != nil {
 			return fmt.Errorf("create join token: %w", err)
 		}
@@ -156,7 +157,7 @@ again. API keys and the members of the cluster stay valid.`,
   fastqueue cluster rotate-keys > join-token`,
 		Args: cobra.NoArgs,
 	}, &out, func(c *cobra.Command, api *client.Client, _ []string) error {
-		token, err := api.RotateKeys(c.Context())
+		token, err := admin.New(api).RotateKeys(c.Context())
 		if err != nil {
 			return fmt.Errorf("rotate keys: %w", err)
 		}
@@ -172,11 +173,11 @@ func newJoinTokenListCommand() *cobra.Command {
 		Example: "  fastqueue cluster join-token list",
 		Args:    cobra.NoArgs,
 	}, &out, func(c *cobra.Command, api *client.Client, _ []string) error {
-		tokens, err := api.JoinTokens(c.Context())
+		tokens, err := admin.New(api).JoinTokens(c.Context())
 		if err != nil {
 			return fmt.Errorf("list join tokens: %w", err)
 		}
-		return out.Print(c.OutOrStdout(), map[string][]client.JoinToken{"join_tokens": tokens}, func(w *tabwriter.Writer) {
+		return out.Print(c.OutOrStdout(), map[string][]admin.JoinToken{"join_tokens": tokens}, func(w *tabwriter.Writer) {
 			fmt.Fprintln(w, "ID\tCREATED\tEXPIRES")
 			for _, t := range tokens {
 				created, expires := "with the cluster", "never"
@@ -203,7 +204,7 @@ If your nodes start with --peers, give them another token first: they need one t
   fastqueue cluster join-token revoke 1f0c9a2b`,
 		Args: cobra.ExactArgs(1),
 	}, nil, func(c *cobra.Command, api *client.Client, args []string) error {
-		if err := api.RevokeJoinToken(c.Context(), args[0]); err != nil {
+		if err := admin.New(api).RevokeJoinToken(c.Context(), args[0]); err != nil {
 			return fmt.Errorf("revoke join token %s: %w", args[0], err)
 		}
 		fmt.Fprintf(c.OutOrStdout(), "Revoked the join token %s.\n", args[0])

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 )
 
@@ -41,11 +42,11 @@ clock of a node and that of the node that responds.`,
   for n in n1 n2 n3; do ssh $n systemctl restart fastqueue && fastqueue cluster status --wait || break; done`,
 		Args: cobra.NoArgs,
 	}, &out, func(c *cobra.Command, api *client.Client, _ []string) (err error) {
-		var view client.Cluster
+		var view admin.Cluster
 		if wait {
-			view, err = waitUntilReady(c.Context(), api.ClusterNow, timeout, c.ErrOrStderr())
+			view, err = waitUntilReady(c.Context(), admin.New(api).ClusterNow, timeout, c.ErrOrStderr())
 		} else {
-			view, err = api.Cluster(c.Context())
+			view, err = admin.New(api).Cluster(c.Context())
 		}
 		if err != nil {
 			return errors.Join(fmt.Errorf("cluster status: %w", err), reportReadiness(c, err))
@@ -59,7 +60,7 @@ clock of a node and that of the node that responds.`,
 }
 
 // statusTable prints the summary of the cluster and one line for each node.
-func statusTable(w *tabwriter.Writer, v *client.Cluster) {
+func statusTable(w *tabwriter.Writer, v *admin.Cluster) {
 	fmt.Fprintf(w, "%s\n\n", v.Summary)
 	fmt.Fprintln(w, "NODE\tROLE\tUP\tLAG\tSECONDS\tAPPLIED\tDISK FREE\tVERSION\tCLOCK\tAPI")
 	var plain []string
@@ -88,7 +89,7 @@ func statusTable(w *tabwriter.Writer, v *client.Cluster) {
 	fmt.Fprintln(w)
 }
 
-func role(m *client.Member) string {
+func role(m *admin.Member) string {
 	name := "follower"
 	switch {
 	case m.Leader:
@@ -111,7 +112,7 @@ func yesNo(b bool) string {
 	return "NO"
 }
 
-func diskFree(m *client.Member) string {
+func diskFree(m *admin.Member) string {
 	text := cli.ShownBytes(m.DiskFree)
 	if m.DiskLow {
 		text += " LOW"

@@ -5,14 +5,14 @@ import (
 	"testing"
 	"text/tabwriter"
 
-	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 )
 
 func TestStatusTable(t *testing.T) {
-	v := client.Cluster{
+	v := admin.Cluster{
 		Node: "node1", LeaderLastContactMs: 42_400, Summary: "No leader. 1 of 3 voters up, 2 are needed.",
-		Members: []client.Member{
+		Members: []admin.Member{
 			{Name: "node1", Voter: true, Up: true, HTTP: "https://n1:9080", AppliedIndex: 1234, DiskFree: 5 << 30, Version: "v1.0.0 0123456789abcdef"},
 			{Name: "node2", Voter: true, HTTP: "http://n2:9080", Lag: 17, LagSeconds: 3.25, AppliedIndex: 1217, LastContactMs: 40_000, DiskFree: 900, DiskLow: true,
 				ClockDifferenceMs: -12, Draining: true, PlainHTTP: true},

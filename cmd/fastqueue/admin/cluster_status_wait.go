@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 )
 
@@ -21,12 +22,12 @@ const (
 )
 
 // look returns the state of the cluster, with fresh data from all nodes.
-type look func(context.Context) (client.Cluster, error)
+type look func(context.Context) (admin.Cluster, error)
 
 // waitUntilReady returns when the next node may be restarted: all nodes have been ready for
 // readyTime. It prints what it waits for. Nodes that do not respond or reject the credentials may
 // be starting, so it tries again.
-func waitUntilReady(ctx context.Context, look look, timeout time.Duration, progress io.Writer) (client.Cluster, error) {
+func waitUntilReady(ctx context.Context, look look, timeout time.Duration, progress io.Writer) (admin.Cluster, error) {
 	limited, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	var reason string           // why the cluster is not ready
@@ -84,7 +85,7 @@ func notReadyError(reason string, timeout time.Duration) error {
 }
 
 // unreadiness returns why the next node must not be restarted yet. It is empty if it can be.
-func unreadiness(v *client.Cluster, err error) string {
+func unreadiness(v *admin.Cluster, err error) string {
 	if e, ok := errors.AsType[*client.Error](err); ok && e.Detail != "" { // without the request ID, which changes each time
 		return strings.TrimSuffix(e.Detail, ".")
 	}

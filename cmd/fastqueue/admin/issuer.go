@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 )
 
@@ -45,11 +46,11 @@ func newIssuerListCommand() *cobra.Command {
 		Example: "  fastqueue auth issuer list",
 		Args:    cobra.NoArgs,
 	}, &out, func(c *cobra.Command, api *client.Client, _ []string) error {
-		issuers, err := api.Issuers(c.Context())
+		issuers, err := admin.New(api).Issuers(c.Context())
 		if err != nil {
 			return fmt.Errorf("list issuers: %w", err)
 		}
-		return out.Print(c.OutOrStdout(), map[string][]client.Issuer{"issuers": issuers}, func(t *tabwriter.Writer) {
+		return out.Print(c.OutOrStdout(), map[string][]admin.Issuer{"issuers": issuers}, func(t *tabwriter.Writer) {
 			fmt.Fprintln(t, "NAME\tAUDIENCE\tRULES\tURL")
 			for _, i := range issuers {
 				fmt.Fprintf(t, "%s\t%s\t%d\t%s\n", i.Name, i.Audience, len(i.Rules), i.URL)
@@ -66,7 +67,7 @@ func newIssuerShowCommand() *cobra.Command {
 		Example: "  fastqueue auth issuer show kubernetes",
 		Args:    cobra.ExactArgs(1),
 	}, &out, func(c *cobra.Command, api *client.Client, args []string) error {
-		issuers, err := api.Issuers(c.Context())
+		issuers, err := admin.New(api).Issuers(c.Context())
 		if err != nil {
 			return fmt.Errorf("show issuer %s: %w", args[0], err)
 		}
@@ -81,7 +82,7 @@ func newIssuerShowCommand() *cobra.Command {
 	})
 }
 
-func issuerTable(t *tabwriter.Writer, i *client.Issuer) {
+func issuerTable(t *tabwriter.Writer, i *admin.Issuer) {
 	keys, login := "from the URL", "no"
 	switch {
 	case i.Kubernetes:
@@ -113,7 +114,7 @@ func newIssuerDeleteCommand() *cobra.Command {
 		Args:    cobra.MinimumNArgs(1),
 	}, nil, func(c *cobra.Command, api *client.Client, args []string) error {
 		for i, name := range args {
-			if err := api.DeleteIssuer(c.Context(), name); err != nil {
+			if err := admin.New(api).DeleteIssuer(c.Context(), name); err != nil {
 				return cli.AfterSome(i, fmt.Errorf("delete issuer %s: %w", name, err))
 			}
 			c.PrintErrf("Deleted the issuer %s.\n", name)

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 )
 
@@ -59,7 +60,7 @@ func logIn(c *cobra.Command, to *cli.Connection, out *cli.Output, args []string)
 	if setting != "" {
 		c.PrintErrf("fastqueue: other commands will not use this login, because %s takes precedence: remove that setting\n", setting)
 	}
-	me, err := api.Caller(c.Context())
+	me, err := admin.New(api).Caller(c.Context())
 	if err != nil {
 		return cli.Partly(fmt.Errorf("logged in as %s; show rights: %w", username, err))
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 	"github.com/fastqueue/fastqueue/internal/input"
 )
@@ -36,7 +37,7 @@ The command asks for the current and the new password, or takes them from --pass
 		if err != nil {
 			return err
 		}
-		if err := api.ChangePassword(c.Context(), username, old, password); err != nil {
+		if err := admin.New(api).ChangePassword(c.Context(), username, old, password); err != nil {
 			return fmt.Errorf("change password of %s: %w", username, err)
 		}
 		return out.Print(c.OutOrStdout(), map[string]string{"username": username}, func(t *tabwriter.Writer) {
@@ -112,7 +113,7 @@ func resetPassword(c *cobra.Command, o *resetOptions, user string) error {
 }
 
 func resetLocally(ctx context.Context, api *client.Client, secret, user, password string) error {
-	err := api.ResetPasswordLocally(ctx, secret, user, password)
+	err := admin.New(api).ResetPasswordLocally(ctx, secret, user, password)
 	if e, ok := errors.AsType[*client.Error](err); ok && e.Status == http.StatusUnauthorized {
 		return fmt.Errorf("%w Check that --data-dir and --url belong to the same node, and that there is no proxy in between", err)
 	}

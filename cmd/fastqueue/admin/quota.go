@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 )
 
@@ -53,7 +54,7 @@ func ifGiven[T any](c *cobra.Command, flag string, value T) *T {
 
 func newQuotaSetCommand() *cobra.Command {
 	var out cli.Output
-	var given client.Quota
+	var given admin.Quota
 	var keepLimits bool
 	c := cli.NewAPICommand(&cobra.Command{
 		Use:   "set PREFIX",
@@ -68,13 +69,13 @@ jobs alone reach the limit, sends fail and workers continue. No unfinished job i
   fastqueue quota set ads.clicks --full --keep-limits`,
 		Args: cobra.ExactArgs(1),
 	}, &out, func(c *cobra.Command, api *client.Client, args []string) error {
-		change := client.QuotaUpdate{
+		change := admin.QuotaUpdate{
 			MaxBytes:   ifGiven(c, "max-bytes", given.MaxBytes),
 			MaxObjects: ifGiven(c, "max-objects", given.MaxObjects),
 			Full:       ifGiven(c, "full", given.Full),
 		}
 		if keepLimits && args[0] != "" {
-			list, err := api.Quotas(c.Context())
+			list, err := admin.New(api).Quotas(c.Context())
 			if err != nil {
 				return fmt.Errorf("list quotas: %w", err)
 			}
@@ -83,10 +84,10 @@ jobs alone reach the limit, sends fail and workers continue. No unfinished job i
 			change.MaxBytes = cmp.Or(change.MaxBytes, new(cmp.Or(own.MaxBytes, outer.MaxBytes)))
 			change.MaxObjects = cmp.Or(change.MaxObjects, new(cmp.Or(own.MaxObjects, outer.MaxObjects)))
 		}
-		if change == (client.QuotaUpdate{}) {
+		if change == (admin.QuotaUpdate{}) {
 			return cli.Usage(errors.New("nothing to set: give --max-bytes, --max-objects or --full"))
 		}
-		q, err := api.SetQuota(c.Context(), args[0], change)
+		q, err := admin.New(api).SetQuota(c.Context(), args[0], change)
 		if err != nil {
 			return fmt.Errorf("set quota %q: %w", args[0], err)
 		}
@@ -94,7 +95,7 @@ jobs alone reach the limit, sends fail and workers continue. No unfinished job i
 		if q.Objects == 0 {
 			c.PrintErrf("The quota %q covers no queue yet.\n", q.Prefix)
 		}
-		if list, err := api.Quotas(c.Context()); err == nil { // the change has succeeded either way
+		if list, err := admin.New(api).Quotas(c.Context()); err == nil { // the change has succeeded either way
 			noteLongerPrefixes(c, list, q)
 			changed := func(prefix string) bool { return prefix == q.Prefix }
 			printNotes(c, cli.NewQuotaTree(list).LiftedLimits(changed))
@@ -121,7 +122,7 @@ func printNotes(c *cobra.Command, sentences []string) {
 
 // noteLongerPrefixes names the quotas whose queues still accept sends, although their names begin
 // with the prefix of a full quota.
-func noteLongerPrefixes(c *cobra.Command, list client.QuotaList, q client.Quota) {
+func noteLongerPrefixes(c *cobra.Command, list admin.QuotaList, q admin.Quota) {
 	for _, other := range list.Quotas {
 		if q.Full && !other.Full && strings.HasPrefix(other.Prefix, q.Prefix) {
 			c.PrintErrf("The queues of %q have their own quota, which is not marked as full.\n", other.Prefix)
@@ -137,7 +138,7 @@ func newQuotaListCommand() *cobra.Command {
 		Example: "  fastqueue quota list",
 		Args:    cobra.NoArgs,
 	}, &out, func(c *cobra.Command, api *client.Client, _ []string) error {
-		list, err := api.Quotas(c.Context())
+		list, err := admin.New(api).Quotas(c.Context())
 		if err != nil {
 			return fmt.Errorf("list quotas: %w", err)
 		}
@@ -146,7 +147,7 @@ func newQuotaListCommand() *cobra.Command {
 	})
 }
 
-func quotaTable(quotas ...client.Quota) func(*tabwriter.Writer) {
+func quotaTable(quotas ...admin.Quota) func(*tabwriter.Writer) {
 	return func(t *tabwriter.Writer) {
 		fmt.Fprintln(t, "PREFIX\tUNFINISHED\tFINISHED\tMAX BYTES\tOBJECTS\tMAX OBJECTS\tSTATE")
 		for _, q := range quotas {
@@ -163,7 +164,7 @@ func quotaTable(quotas ...client.Quota) func(*tabwriter.Writer) {
 	}
 }
 
-func quotaState(q client.Quota) string {
+func quotaState(q admin.Quota) string {
 	switch {
 	case q.Full:
 		return "marked as full"
@@ -187,11 +188,11 @@ If a quota with a shorter prefix matches the queues, its limits apply to them at
 		Example: "  fastqueue quota delete ads.",
 		Args:    cobra.ExactArgs(1),
 	}, nil, func(c *cobra.Command, api *client.Client, args []string) error {
-		if err := api.DeleteQuota(c.Context(), args[0]); err != nil {
+		if err := admin.New(api).DeleteQuota(c.Context(), args[0]); err != nil {
 			return fmt.Errorf("delete quota %q: %w", args[0], err)
 		}
 		c.PrintErrf("Deleted the quota %q.\n", args[0])
-		list, _ := api.Quotas(c.Context()) // the deletion has succeeded either way
+		list, _ := admin.New(api).Quotas(c.Context()) // the deletion has succeeded either way
 		if outer := cli.NewQuotaTree(list).Covering(args[0]); outer.Prefix != "" {
 			c.PrintErrf("Its queues now count for %q.\n", outer.Prefix)
 			printNotes(c, cli.QuotaEffects(outer))

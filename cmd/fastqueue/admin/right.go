@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 	"github.com/fastqueue/fastqueue/fsm"
 )
@@ -59,7 +60,7 @@ The word none takes all rights away.`,
 		if len(args) > 1 {
 			return replaceRights(c, api, &out, args[0], args[1:])
 		}
-		me, err := api.Caller(c.Context())
+		me, err := admin.New(api).Caller(c.Context())
 		if err != nil {
 			return fmt.Errorf("show rights: %w", err)
 		}
@@ -81,7 +82,7 @@ func replaceRights(c *cobra.Command, api *client.Client, out *cli.Output, name s
 	}
 	before, err := userNamed(c.Context(), api, name)
 	if err == nil {
-		err = api.SetRights(c.Context(), name, can)
+		err = admin.New(api).SetRights(c.Context(), name, can)
 	}
 	if err != nil {
 		return fmt.Errorf("set rights of %s: %w", name, err)
@@ -91,13 +92,13 @@ func replaceRights(c *cobra.Command, api *client.Client, out *cli.Output, name s
 	})
 }
 
-func userNamed(ctx context.Context, api *client.Client, name string) (client.User, error) {
-	for u, err := range api.Users(ctx) {
+func userNamed(ctx context.Context, api *client.Client, name string) (admin.User, error) {
+	for u, err := range admin.New(api).Users(ctx) {
 		if err != nil || u.Username == name {
 			return u, err
 		}
 	}
-	return client.User{}, cli.WithExitCode(errors.New("there is no user with this name; `fastqueue auth list` lists the users"), cli.ExitNotFound)
+	return admin.User{}, cli.WithExitCode(errors.New("there is no user with this name; `fastqueue auth list` lists the users"), cli.ExitNotFound)
 }
 
 // holder is a user or an API key with a right.
@@ -118,24 +119,24 @@ ACTION is look, send, receive or manage with a queue, or backup or admin.`,
 			return checkRights([]string{strings.Join(args, " ")})
 		},
 	}, &out, func(c *cobra.Command, api *client.Client, args []string) error {
-		users, err := cli.Collect(api.Users(c.Context()))
+		users, err := cli.Collect(admin.New(api).Users(c.Context()))
 		if err != nil {
 			return fmt.Errorf("list users: %w", err)
 		}
-		keys, err := cli.Collect(api.APIKeys(c.Context(), ""))
+		keys, err := cli.Collect(admin.New(api).APIKeys(c.Context(), ""))
 		if err != nil {
 			return fmt.Errorf("list API keys: %w", err)
 		}
 		right := strings.Join(args, " ")
 		var holders []holder
-		users = slices.DeleteFunc(users, func(u client.User) bool {
+		users = slices.DeleteFunc(users, func(u admin.User) bool {
 			by := rightFor(u.Can, right)
 			if by != "" {
 				holders = append(holders, holder{"user", u.Username, "-", by})
 			}
 			return by == ""
 		})
-		keys = slices.DeleteFunc(keys, func(k client.APIKey) bool {
+		keys = slices.DeleteFunc(keys, func(k admin.APIKey) bool {
 			by := rightFor(k.Can, right)
 			if by != "" && !k.Expired {
 				holders = append(holders, holder{"API key", k.Name, k.ID, by})
@@ -171,7 +172,7 @@ func shownRights(can []string) string {
 }
 
 // describeCaller returns a text with the name and the rights of a caller, and the admins who can grant more rights.
-func describeCaller(me *client.Caller) string {
+func describeCaller(me *admin.Caller) string {
 	if me.APIKey != "" {
 		return fmt.Sprintf("The API key %s, ID %s, can: %s", me.APIKey, me.APIKeyID, shownRights(me.Can))
 	}
@@ -231,7 +232,7 @@ func WithRightHint(c *cobra.Command, err error) error {
 		return err
 	}
 	defer api.Close()
-	me, askErr := api.Caller(c.Context())
+	me, askErr := admin.New(api).Caller(c.Context())
 	if askErr != nil {
 		return err
 	}
@@ -239,7 +240,7 @@ func WithRightHint(c *cobra.Command, err error) error {
 }
 
 // missingRight explains how to get a right. It is empty or admin if only admins can do what was tried.
-func missingRight(me *client.Caller, right string) string {
+func missingRight(me *admin.Caller, right string) string {
 	isKey := me.APIKey != ""
 	ask := "Ask"
 	if strings.Contains(right, " ") { // the name of a queue, which may have a typing error

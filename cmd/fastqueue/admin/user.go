@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 )
 
@@ -74,7 +75,7 @@ The command asks for the password of the new user, or takes it from --new-passwo
 				return err
 			}
 			defer api.Close()
-			if err := api.Register(c.Context(), args[0], secret, can...); err != nil {
+			if err := admin.New(api).Register(c.Context(), args[0], secret, can...); err != nil {
 				return fmt.Errorf("create user %s: %w", args[0], err)
 			}
 			return out.Print(c.OutOrStdout(), map[string]string{"username": args[0]}, func(t *tabwriter.Writer) {
@@ -103,11 +104,11 @@ func newUserListCommand() *cobra.Command {
   fastqueue auth list -o json`,
 		Args: cobra.NoArgs,
 	}, &out, func(c *cobra.Command, api *client.Client, _ []string) error {
-		users, err := cli.Collect(api.Users(c.Context()))
+		users, err := cli.Collect(admin.New(api).Users(c.Context()))
 		if err != nil {
 			return fmt.Errorf("list users: %w", err)
 		}
-		return out.Print(c.OutOrStdout(), map[string][]client.User{"users": users}, func(t *tabwriter.Writer) {
+		return out.Print(c.OutOrStdout(), map[string][]admin.User{"users": users}, func(t *tabwriter.Writer) {
 			fmt.Fprintln(t, "USER\tRIGHTS\tCREATED")
 			for _, u := range users {
 				fmt.Fprintf(t, "%s\t%s\t%s\n", u.Username, shownRights(u.Can), cli.ShownTime(&u.Created))
@@ -127,10 +128,10 @@ The command lists the API keys that the user has created. Delete those that the 
 		Example: `  fastqueue auth delete ada`,
 		Args:    cobra.ExactArgs(1),
 	}, &out, func(c *cobra.Command, api *client.Client, args []string) error {
-		if err := api.RemoveUser(c.Context(), args[0]); err != nil {
+		if err := admin.New(api).RemoveUser(c.Context(), args[0]); err != nil {
 			return fmt.Errorf("delete user %s: %w", args[0], err)
 		}
-		keys, err := cli.Collect(api.APIKeys(c.Context(), args[0]))
+		keys, err := cli.Collect(admin.New(api).APIKeys(c.Context(), args[0]))
 		if err != nil {
 			return cli.Partly(fmt.Errorf("deleted the user %s; list the API keys that this user has created: %w", args[0], err))
 		}

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/cluster"
 )
 
@@ -29,7 +29,7 @@ func TestStatusHasAllFieldsOfTheAPI(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var got client.Cluster
+	var got admin.Cluster
 	if err := json.Unmarshal(sent, &got); err != nil {
 		t.Fatal(err)
 	}

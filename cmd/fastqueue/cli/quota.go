@@ -9,19 +9,19 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/internal/input"
 )
 
 // NoteCounting warns of sizes that are still incomplete.
-func NoteCounting(c *cobra.Command, list client.QuotaList) {
+func NoteCounting(c *cobra.Command, list admin.QuotaList) {
 	if list.Counting {
 		c.PrintErrln("The cluster is still counting the jobs from before its upgrade, so the sizes are too low.")
 	}
 }
 
 // QuotaEffects returns a sentence for each thing that a quota rejects or deletes at its usage.
-func QuotaEffects(q client.Quota) (sentences []string) {
+func QuotaEffects(q admin.Quota) (sentences []string) {
 	add := func(applies bool, format string, args ...any) {
 		if applies {
 			sentences = append(sentences, fmt.Sprintf("The quota %q ", q.Prefix)+fmt.Sprintf(format, args...))
@@ -54,10 +54,10 @@ func QuotaBytes(text string) (int64, error) {
 }
 
 // QuotaTree has quotas by their prefixes.
-type QuotaTree map[string]client.Quota
+type QuotaTree map[string]admin.Quota
 
 // NewQuotaTree indexes a list of quotas.
-func NewQuotaTree(list client.QuotaList) QuotaTree {
+func NewQuotaTree(list admin.QuotaList) QuotaTree {
 	tree := QuotaTree{}
 	for _, q := range list.Quotas {
 		tree[q.Prefix] = q
@@ -66,13 +66,13 @@ func NewQuotaTree(list client.QuotaList) QuotaTree {
 }
 
 // Covering returns the quota with the longest prefix of a name, or the zero value.
-func (t QuotaTree) Covering(name string) client.Quota {
+func (t QuotaTree) Covering(name string) admin.Quota {
 	for ; name != ""; name = name[:len(name)-1] {
 		if q, ok := t[name]; ok {
 			return q
 		}
 	}
-	return client.Quota{}
+	return admin.Quota{}
 }
 
 // LiftedLimits returns a sentence for each quota that lacks a limit of the quota around it, and so

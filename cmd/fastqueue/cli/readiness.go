@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/cluster"
 )
 
@@ -51,7 +52,7 @@ func Readiness(ctx context.Context, url string, config *tls.Config) string {
 func IsClusterPaused(ctx context.Context, api *client.Client) bool {
 	ctx, cancel := context.WithTimeout(ctx, readinessLimit)
 	defer cancel()
-	view, err := api.Cluster(ctx)
+	view, err := admin.New(api).Cluster(ctx)
 	return err == nil && view.Paused
 }
 

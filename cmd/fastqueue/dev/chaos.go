@@ -14,6 +14,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 )
 
@@ -111,7 +112,7 @@ func (c *chaos) killLeaders(ctx context.Context, d *devCluster, end time.Time) e
 		if err := d.waitReady(ctx); err != nil {
 			return err
 		}
-		view, err := c.api.ClusterNow(ctx)
+		view, err := admin.New(c.api).ClusterNow(ctx)
 		if err != nil {
 			return fmt.Errorf("find the leader: %w", err)
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/node"
 	"github.com/fastqueue/fastqueue/fsm"
@@ -60,11 +61,11 @@ func (d *devCluster) storeKey(ctx context.Context, api *client.Client) error {
 		return fmt.Errorf("%s has no API key: delete this file, and dev-api-key in your configuration directory",
 			filepath.Join(d.dataDir, keyFile))
 	}
-	for k, err := range api.APIKeys(ctx, "") {
+	for k, err := range admin.New(api).APIKeys(ctx, "") {
 		if err != nil || k.Fingerprint == fsm.KeyFingerprint(hash) {
 			return err
 		}
 	}
-	_, err := api.CreateAPIKeyWith(ctx, keyName, client.APIKeySettings{Can: []string{"manage *"}, Key: d.key, SQS: true})
+	_, err := admin.New(api).CreateAPIKeyWith(ctx, keyName, admin.APIKeySettings{Can: []string{"manage *"}, Key: d.key, SQS: true})
 	return err
 }

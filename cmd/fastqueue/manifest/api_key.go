@@ -10,6 +10,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/httpd"
 )
@@ -31,7 +32,7 @@ func apiKeyKind() *kind {
 
 // listAPIKeys leaves out the keys that users own. They have no rights of their own, and end with their owners.
 func listAPIKeys(ctx context.Context, api *client.Client) ([]object, error) {
-	all, err := objects(api.APIKeys(ctx, ""))
+	all, err := objects(admin.New(api).APIKeys(ctx, ""))
 	for _, k := range all {
 		if k["expires"] != nil {
 			k["expires_in_days"] = max(1, daysBetween(timeIn(k, "created"), timeIn(k, "expires")))
@@ -124,11 +125,11 @@ func planNewAPIKey(p *planner, e *entry, key string, at position) {
 	}
 	p.add(action, e.name, details, 0, func(ctx context.Context) error {
 		for _, k := range old { // first, so that a run that fails in between does not leave the old secret valid forever
-			if err := unless(p.api.DeleteAPIKey(ctx, k.text("id")), client.CodeAPIKeyNotFound); err != nil {
+			if err := unless(admin.New(p.api).DeleteAPIKey(ctx, k.text("id")), client.CodeAPIKeyNotFound); err != nil {
 				return err
 			}
 		}
-		_, err := p.api.CreateAPIKeyWith(ctx, e.name, client.APIKeySettings{
+		_, err := admin.New(p.api).CreateAPIKeyWith(ctx, e.name, admin.APIKeySettings{
 			Can: e.list("can"), ExpiresInDays: int(e.number("expires_in_days")), SQS: e.on("sqs"), Key: key,
 		})
 		return err
@@ -156,9 +157,9 @@ func planAPIKeyUpdate(p *planner, e *entry, have object) {
 		return
 	}
 	p.add("update", e.name, lines, 0, func(ctx context.Context) (err error) {
-		var u client.APIKeyUpdate
+		var u admin.APIKeyUpdate
 		if err = changes.copyTo(&u); err == nil {
-			_, err = p.api.UpdateAPIKey(ctx, have.text("id"), u)
+			_, err = admin.New(p.api).UpdateAPIKey(ctx, have.text("id"), u)
 		}
 		return err
 	})
@@ -167,7 +168,7 @@ func planAPIKeyUpdate(p *planner, e *entry, have object) {
 // pruneAPIKey cannot delete the caller, because API keys are never admins.
 func pruneAPIKey(p *planner, k object) {
 	p.remove(k.text("name"), client.CodeAPIKeyNotFound, []string{fmt.Sprint("ID ", k["id"])}, func(ctx context.Context) error {
-		return p.api.DeleteAPIKey(ctx, k.text("id"))
+		return admin.New(p.api).DeleteAPIKey(ctx, k.text("id"))
 	})
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/httpd"
 )
@@ -36,7 +37,7 @@ func issuerKind() *kind {
 }
 
 func listIssuers(ctx context.Context, api *client.Client) ([]object, error) {
-	all, err := api.Issuers(ctx)
+	all, err := admin.New(api).Issuers(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -84,9 +85,9 @@ func planIssuer(p *planner, e *entry) {
 		p.problems.add(e.start, "%s is the caller and must keep the right admin from the issuer %s: apply the file as another admin", p.caller.Username, e.name)
 	}
 	p.add(action, e.name, lines, 0, func(ctx context.Context) (err error) {
-		settings := client.IssuerSettings{ClientSecret: secret}
+		settings := admin.IssuerSettings{ClientSecret: secret}
 		if err = e.copyTo(&settings); err == nil {
-			_, err = p.api.SetIssuer(ctx, e.name, settings)
+			_, err = admin.New(p.api).SetIssuer(ctx, e.name, settings)
 		}
 		return err
 	})
@@ -145,7 +146,7 @@ func pruneIssuer(p *planner, issuer object) {
 		p.note(name, "is not in the file, but stays, because it admits the caller")
 		return
 	}
-	p.remove(name, client.CodeIssuerNotFound, nil, func(ctx context.Context) error { return p.api.DeleteIssuer(ctx, name) })
+	p.remove(name, client.CodeIssuerNotFound, nil, func(ctx context.Context) error { return admin.New(p.api).DeleteIssuer(ctx, name) })
 }
 
 func exportIssuer(x *exporter, issuer object) object {

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
@@ -45,14 +46,14 @@ type Plan struct {
 // cluster is what the caller can see of a cluster.
 type cluster struct {
 	api    *client.Client
-	caller client.Caller
+	caller admin.Caller
 	can    []*fsmpb.Right
 	lists  map[*kind][]object
 	live   map[*kind]map[string][]object // by name, oldest first
 }
 
 func openCluster(ctx context.Context, api *client.Client) (*cluster, error) {
-	caller, err := api.Caller(ctx)
+	caller, err := admin.New(api).Caller(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("read the rights of the caller: %w", err)
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/httpd"
@@ -32,7 +33,7 @@ func quotaKind() *kind {
 }
 
 func listQuotas(ctx context.Context, api *client.Client) ([]object, error) {
-	list, err := api.Quotas(ctx)
+	list, err := admin.New(api).Quotas(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -43,7 +44,7 @@ func planQuota(p *planner, e *entry) {
 	have := p.find(quotas, e.name)
 	_, lines := differences(quotas.fields, have, e.object)
 	after := p.forecast.after[e.name]
-	change := client.QuotaUpdate{MaxBytes: &after.MaxBytes, MaxObjects: &after.MaxObjects}
+	change := admin.QuotaUpdate{MaxBytes: &after.MaxBytes, MaxObjects: &after.MaxObjects}
 	if full, given := e.object["full"].(bool); given && full != after.Full {
 		lines = append(lines, fmt.Sprintf("full: %t -> %t", after.Full, full))
 		after.Full, change.Full = full, &full
@@ -59,7 +60,7 @@ func planQuota(p *planner, e *entry) {
 	// Longer prefixes come first. Otherwise a small "ads." would cover the queues of a large
 	// "ads.video." for a moment, and delete their finished jobs.
 	p.add(action, e.name, lines, -len(e.name), func(ctx context.Context) error {
-		_, err := p.api.SetQuota(ctx, e.name, change)
+		_, err := admin.New(p.api).SetQuota(ctx, e.name, change)
 		return err
 	})
 }
@@ -91,7 +92,7 @@ func pruneQuota(p *planner, quota object) {
 	}
 	// Shorter prefixes go first, so that they never take over the queues of longer ones.
 	p.add("delete", prefix, nil, len(prefix), func(ctx context.Context) error {
-		return unless(p.api.DeleteQuota(ctx, prefix), client.CodeQuotaNotFound)
+		return unless(admin.New(p.api).DeleteQuota(ctx, prefix), client.CodeQuotaNotFound)
 	})
 }
 

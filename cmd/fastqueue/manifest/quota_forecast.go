@@ -3,7 +3,7 @@ package manifest
 import (
 	"maps"
 
-	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 )
 
@@ -22,7 +22,7 @@ func forecastQuotas(p *planner) *quotaForecast {
 	for _, o := range p.lists[quotas] {
 		prefix := o.text("prefix")
 		unlisted[prefix] = o.number("objects")
-		before[prefix] = withLimits(client.Quota{
+		before[prefix] = withLimits(admin.Quota{
 			Full: o.on("full"), Objects: o.number("objects"), Bytes: o.number("bytes"),
 			OpenBytes: o.number("open_bytes"), FinishedBytes: o.number("finished_bytes"),
 		}, o)
@@ -32,7 +32,7 @@ func forecastQuotas(p *planner) *quotaForecast {
 		unpruned[e.name] = withLimits(before[e.name], e.object)
 	}
 	f := &quotaForecast{maps.Clone(unpruned), map[string]int64{}, map[string]*entry{}, unpruned, unlisted}
-	maps.DeleteFunc(f.after, func(prefix string, q client.Quota) bool {
+	maps.DeleteFunc(f.after, func(prefix string, q admin.Quota) bool {
 		return p.Prune && !q.Full && p.byName[quotas][prefix] == nil
 	})
 	for k, queueField := range map[*kind]string{queues: "name", schedules: "queue"} {
@@ -56,7 +56,7 @@ func forecastQuotas(p *planner) *quotaForecast {
 	return f
 }
 
-func withLimits(q client.Quota, o object) client.Quota {
+func withLimits(q admin.Quota, o object) admin.Quota {
 	q.Prefix = o.text("prefix")
 	q.MaxBytes, q.MaxObjects = o.number("max_bytes"), o.number("max_objects")
 	return q

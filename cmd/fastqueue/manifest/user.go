@@ -6,6 +6,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/httpd"
 )
 
@@ -21,7 +22,7 @@ func userKind() *kind {
 			{name: "can", form: rights, required: true, help: `The rights, such as "manage orders-*" or "admin".`},
 		}, secretFields("password", "the first password of a new user")...),
 		list: func(ctx context.Context, api *client.Client) ([]object, error) {
-			return objects(api.Users(ctx))
+			return objects(admin.New(api).Users(ctx))
 		},
 		check: checkUser, plan: planUser, prune: pruneUser, export: exportUser,
 	}
@@ -51,7 +52,7 @@ func planUser(p *planner, e *entry) {
 		if p.caller.Issuer != "" && isAdmin(have) { // after the new admins
 			wave = 1
 		}
-		p.add("update", e.name, lines, wave, func(ctx context.Context) error { return p.api.SetRights(ctx, e.name, e.list("can")) })
+		p.add("update", e.name, lines, wave, func(ctx context.Context) error { return admin.New(p.api).SetRights(ctx, e.name, e.list("can")) })
 	}
 }
 
@@ -71,7 +72,9 @@ func planNewUser(p *planner, e *entry) {
 	case auth.CheckPassword(password) != nil:
 		p.problems.add(at, "the password of %s must have %d to %d characters", e.name, auth.MinPasswordLength, auth.MaxPasswordLength)
 	default:
-		p.add("create", e.name, nil, 0, func(ctx context.Context) error { return p.api.Register(ctx, e.name, password, e.list("can")...) })
+		p.add("create", e.name, nil, 0, func(ctx context.Context) error {
+			return admin.New(p.api).Register(ctx, e.name, password, e.list("can")...)
+		})
 	}
 }
 
@@ -85,7 +88,7 @@ func pruneUser(p *planner, u object) {
 		p.note(name, "is not in the file, but stays, because the file has no user who is an admin")
 		return
 	}
-	p.remove(name, client.CodeUserNotFound, nil, func(ctx context.Context) error { return p.api.RemoveUser(ctx, name) })
+	p.remove(name, client.CodeUserNotFound, nil, func(ctx context.Context) error { return admin.New(p.api).RemoveUser(ctx, name) })
 }
 
 func exportUser(x *exporter, u object) object {

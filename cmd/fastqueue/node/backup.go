@@ -14,6 +14,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/cluster/archive"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 	"github.com/fastqueue/fastqueue/fsm/store"
@@ -100,7 +101,7 @@ func download(ctx context.Context, api *client.Client, w io.Writer, stale bool, 
 		w, finish = encrypted, encrypted.Close
 	}
 	v := store.NewVerifier()
-	if err := api.Backup(ctx, io.MultiWriter(w, v), stale); err != nil {
+	if err := admin.New(api).Backup(ctx, io.MultiWriter(w, v), stale); err != nil {
 		if errors.Is(err, io.ErrUnexpectedEOF) {
 			err = fmt.Errorf(`%w: "fastqueue cluster status" shows whether the node has found a damaged file`, err)
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 	"github.com/fastqueue/fastqueue/fsm"
 )
@@ -32,7 +33,7 @@ func newQueueShowCommand() *cobra.Command {
 		}
 		warnOfSettings(c, q.Queue)
 		cli.NoteClusterPause(c, api)
-		if quotas, err := api.Quotas(c.Context()); err == nil { // the queue is worth showing without them
+		if quotas, err := admin.New(api).Quotas(c.Context()); err == nil { // the queue is worth showing without them
 			for _, sentence := range cli.QuotaEffects(cli.NewQuotaTree(quotas).Covering(q.Name)) {
 				c.PrintErrln(sentence)
 			}

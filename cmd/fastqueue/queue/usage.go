@@ -9,12 +9,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 )
 
 // printUsage is "queue list --usage". The plain list keeps its columns, because scripts read them.
 func printUsage(c *cobra.Command, api *client.Client, out *cli.Output, queues []client.QueueDetails) error {
-	quotas, err := api.Quotas(c.Context())
+	quotas, err := admin.New(api).Quotas(c.Context())
 	if err != nil {
 		return fmt.Errorf("--usage: %w", err)
 	}

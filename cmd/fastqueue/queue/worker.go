@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 )
 
@@ -35,14 +36,14 @@ A worker that is shutting down has "draining" as its SLOTS, until its jobs have 
 		if err := rejectLimiter(c, api, args[0]); err != nil {
 			return err
 		}
-		list, err := api.Workers(c.Context(), args[0])
+		list, err := admin.New(api).Workers(c.Context(), args[0])
 		if cli.HasCode(err, "not_found") {
 			return fmt.Errorf("workers of %s: the node is older than this program, and has no connected workers: %w", args[0], err)
 		} else if err != nil {
 			return fmt.Errorf("workers of %s: %w", args[0], err)
 		}
 		tellMissing(c, list.MissingNodes)
-		slices.SortFunc(list.Workers, func(a, b client.Worker) int { return cmp.Or(strings.Compare(a.Name, b.Name), a.Since.Compare(b.Since)) })
+		slices.SortFunc(list.Workers, func(a, b admin.Worker) int { return cmp.Or(strings.Compare(a.Name, b.Name), a.Since.Compare(b.Since)) })
 		return out.Print(c.OutOrStdout(), list, func(t *tabwriter.Writer) {
 			fmt.Fprintln(t, "WORKER\tRUNNING\tSLOTS\tNODE\tSINCE"+callerCell(withCallers, "CALLER"))
 			for _, w := range list.Workers {
@@ -72,12 +73,12 @@ func callerCell(isShown bool, name string) string {
 }
 
 func listProcesses(c *cobra.Command, api *client.Client, out *cli.Output, withCallers bool) error {
-	list, err := api.WorkerProcesses(c.Context())
+	list, err := admin.New(api).WorkerProcesses(c.Context())
 	if err != nil {
 		return fmt.Errorf("worker processes: %w", err)
 	}
 	tellMissing(c, list.MissingNodes)
-	slices.SortFunc(list.Workers, func(a, b client.WorkerProcess) int {
+	slices.SortFunc(list.Workers, func(a, b admin.WorkerProcess) int {
 		return cmp.Or(strings.Compare(a.Name, b.Name), a.Since.Compare(b.Since))
 	})
 	return out.Print(c.OutOrStdout(), list, func(t *tabwriter.Writer) {
@@ -94,7 +95,7 @@ func listProcesses(c *cobra.Command, api *client.Client, out *cli.Output, withCa
 }
 
 // tellMissing names the nodes that a list lacks.
-func tellMissing(c *cobra.Command, nodes []client.MissingNode) {
+func tellMissing(c *cobra.Command, nodes []admin.MissingNode) {
 	for _, node := range nodes {
 		c.PrintErrf("The node %s does not respond, so the list lacks its workers.\n", node.Name)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 )
 
@@ -165,7 +166,7 @@ func (o *relayOptions) database() (*Database, error) {
 
 // checkRelayLogin returns an error for wrong credentials. It only warns of a cluster that is down, because the relay waits for it.
 func checkRelayLogin(ctx context.Context, api *client.Client, log hclog.Logger) error {
-	_, err := api.Caller(ctx)
+	_, err := admin.New(api).Caller(ctx)
 	if cli.ExitCode(err) == cli.ExitDenied {
 		return err
 	}

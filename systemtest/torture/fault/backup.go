@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/torture/history"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
@@ -60,7 +61,7 @@ func download(ctx context.Context, from *nodes.Node, path string) error {
 // backUp retries while the node is unavailable, because it can still lag after an earlier fault.
 func backUp(ctx context.Context, from *nodes.Node, to io.Writer) error {
 	return nodes.Until(ctx, nodes.Timeout, from.Name+" sends a backup", func() error {
-		err := from.API().Backup(ctx, to, false)
+		err := admin.New(from.API()).Backup(ctx, to, false)
 		if e, ok := errors.AsType[*client.Error](err); err == nil || ok && e.Status == http.StatusServiceUnavailable {
 			return err
 		}

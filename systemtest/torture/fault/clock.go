@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/torture/clock"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
@@ -138,7 +139,7 @@ func endTerm(ctx context.Context, s *Scene, kill bool) (what string, err error) 
 	}
 	if !kill {
 		err := nodes.Until(ctx, nodes.Timeout, "another leader", func() error {
-			to, err := leader.API().TransferLeadership(ctx, "")
+			to, err := admin.New(leader.API()).TransferLeadership(ctx, "")
 			if err == nil && to == leader.Name {
 				err = fmt.Errorf("%s is still the leader", to)
 			}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
@@ -68,7 +69,7 @@ func (f killInChange) killInRemoval(ctx context.Context, s *Scene, n *nodes.Node
 	}
 	asking, cancel := context.WithTimeout(ctx, time.Duration(1+s.Random.IntN(40))*time.Millisecond)
 	defer cancel()
-	_ = leader.API().RemoveMember(asking, n.Name) // dropNode completes the removal
+	_ = admin.New(leader.API()).RemoveMember(asking, n.Name) // dropNode completes the removal
 	return leader, leader.Kill()
 }
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
@@ -58,7 +59,7 @@ func (s *Scene) remove(ctx context.Context, n *nodes.Node) error {
 			if m.Name == n.Name {
 				asking, cancel := context.WithTimeout(ctx, 10*time.Second)
 				defer cancel()
-				if err := leader.API().RemoveMember(asking, n.Name); err != nil {
+				if err := admin.New(leader.API()).RemoveMember(asking, n.Name); err != nil {
 					return err
 				}
 				return fmt.Errorf("%s is still a member", n.Name)

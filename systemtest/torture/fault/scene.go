@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/torture/load"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
@@ -146,7 +147,7 @@ func waitAllReady(ctx context.Context, started []*nodes.Node) error {
 }
 
 // leader returns the leader and its view of the cluster.
-func (s *Scene) leader(ctx context.Context) (n *nodes.Node, view client.Cluster, err error) {
+func (s *Scene) leader(ctx context.Context) (n *nodes.Node, view admin.Cluster, err error) {
 	if n, err = s.Cluster.WaitLeader(ctx); err == nil {
 		view, err = n.View(ctx)
 	}

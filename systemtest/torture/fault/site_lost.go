@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/torture/history"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 	"github.com/fastqueue/fastqueue/systemtest/torture/proxy"
@@ -152,14 +153,14 @@ func (s *Scene) restoreStandby(ctx context.Context, standby *nodes.Node) (c *nod
 
 // inspectSecondSite checks that the old nodes have not touched the restored cluster. It then ends its pause and records its messages.
 func (s *Scene) inspectSecondSite(ctx context.Context, n *nodes.Node, lost history.Span) (messages int, err error) {
-	v, err := n.API().Cluster(ctx)
+	v, err := admin.New(n.API()).Cluster(ctx)
 	if err != nil {
 		return 0, err
 	}
 	if !v.Paused || len(v.Members) != 1 || v.Leader != n.Name {
 		s.Load.History().AddFinding(history.SiteDisturbed, fmt.Sprintf("after the return of the old nodes, it has %d members and says %q", len(v.Members), v.Summary))
 	}
-	if _, err := n.API().ResumeCluster(ctx); err != nil {
+	if _, err := admin.New(n.API()).ResumeCluster(ctx); err != nil {
 		return 0, err
 	}
 	return s.Load.TakeInventory(ctx, n.API(), history.Inventory{Span: lost, OfStandby: true})

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
@@ -116,7 +116,7 @@ func (s *Scene) waitCompacted(ctx context.Context, gone *nodes.Node) error {
 }
 
 // appliedIndex returns the last entry that the responding node has applied.
-func appliedIndex(v client.Cluster) uint64 {
+func appliedIndex(v admin.Cluster) uint64 {
 	for _, m := range v.Members {
 		if m.Name == v.Node {
 			return m.AppliedIndex

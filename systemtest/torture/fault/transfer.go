@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
@@ -33,7 +34,7 @@ func (f transfers) Inject(ctx context.Context, s *Scene) (Evidence, error) {
 			return e, err
 		}
 		began := time.Now()
-		if _, err := before.API().TransferLeadership(ctx, ""); err != nil && client.OutcomeOf(err) != client.Unknown {
+		if _, err := admin.New(before.API()).TransferLeadership(ctx, ""); err != nil && client.OutcomeOf(err) != client.Unknown {
 			s.Logf("transfer from %s: %v", before.Name, err)
 		}
 		after, err := s.Cluster.WaitLeader(ctx)
@@ -61,7 +62,7 @@ func (s *Scene) lead(ctx context.Context, n *nodes.Node) error {
 		}
 		asking, cancel := context.WithTimeout(ctx, 10*time.Second)
 		defer cancel()
-		if _, err := leader.API().TransferLeadership(asking, n.Name); err != nil {
+		if _, err := admin.New(leader.API()).TransferLeadership(asking, n.Name); err != nil {
 			return err
 		}
 		return fmt.Errorf("%s was the leader", leader.Name)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/torture/history"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
@@ -19,9 +20,9 @@ const (
 // revokeKey creates an API key, uses it through all nodes at the same time, and revokes it in the
 // middle.
 func (w *worker) revokeKey(ctx context.Context) {
-	var created client.APIKey
+	var created admin.APIKey
 	_, err := w.request(ctx, func(ctx context.Context) (err error) {
-		created, err = w.allNodes.CreateAPIKey(ctx, "torture", []string{"send " + mainQueue, "receive " + mainQueue}, 0)
+		created, err = admin.New(w.allNodes).CreateAPIKey(ctx, "torture", []string{"send " + mainQueue, "receive " + mainQueue}, 0)
 		return err
 	})
 	if outcome, _ := w.outcomeOf("create API key", err, nil); outcome != history.OK {
@@ -49,13 +50,13 @@ func (w *worker) revokeKey(ctx context.Context) {
 		})
 	}
 	remove := func(ctx context.Context) error {
-		err := w.allNodes.DeleteAPIKey(ctx, created.ID)
+		err := admin.New(w.allNodes).DeleteAPIKey(ctx, created.ID)
 		return ignoreIf(hasCode(err, client.CodeAPIKeyNotFound), err) // an earlier attempt succeeded
 	}
 	revoke := remove
 	if w.random.IntN(2) == 0 {
 		revoke = func(ctx context.Context) error {
-			_, err := w.allNodes.UpdateAPIKey(ctx, created.ID, client.APIKeyUpdate{Can: []string{"look " + mainQueue}})
+			_, err := admin.New(w.allNodes).UpdateAPIKey(ctx, created.ID, admin.APIKeyUpdate{Can: []string{"look " + mainQueue}})
 			return err
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/torture/history"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
@@ -77,22 +78,22 @@ func (w *worker) onUser(api *client.Client, name string, o *history.Operation) f
 	case history.Create:
 		o.Value = "manage *"
 		return func(ctx context.Context) error {
-			err := api.Register(ctx, name, password, o.Value)
+			err := admin.New(api).Register(ctx, name, password, o.Value)
 			o.Found = hasCode(err, client.CodeUserExists)
 			return ignoreIf(o.Found, err)
 		}
 	case history.Update:
 		o.Value = []string{"manage *", "admin"}[w.random.IntN(2)]
 		return func(ctx context.Context) error {
-			return recordFound(o, api.SetRights(ctx, name, []string{o.Value}), client.CodeUserNotFound)
+			return recordFound(o, admin.New(api).SetRights(ctx, name, []string{o.Value}), client.CodeUserNotFound)
 		}
 	case history.Remove:
 		return func(ctx context.Context) error {
-			return recordFound(o, api.DeleteUser(ctx, name, password), client.CodeInvalidCredentials)
+			return recordFound(o, admin.New(api).DeleteUser(ctx, name, password), client.CodeInvalidCredentials)
 		}
 	}
 	return func(ctx context.Context) error {
-		for u, err := range api.Users(ctx) {
+		for u, err := range admin.New(api).Users(ctx) {
 			if err != nil {
 				return err
 			}

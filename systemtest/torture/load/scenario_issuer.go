@@ -12,6 +12,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/torture/history"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
@@ -36,8 +37,8 @@ func (w *worker) endIssuer(ctx context.Context) {
 	defer server.Close()
 	trust := func(subject, can string) call {
 		return func(ctx context.Context, api *client.Client) error {
-			rule := client.IssuerRule{Claims: map[string]string{"sub": subject}, Can: []string{can}}
-			_, err := api.SetIssuer(ctx, s.name, client.IssuerSettings{URL: server.URL, Audience: s.name, Rules: []client.IssuerRule{rule}})
+			rule := admin.IssuerRule{Claims: map[string]string{"sub": subject}, Can: []string{can}}
+			_, err := admin.New(api).SetIssuer(ctx, s.name, admin.IssuerSettings{URL: server.URL, Audience: s.name, Rules: []admin.IssuerRule{rule}})
 			if hasCode(err, client.CodeLimitReached) { // faults leave issuers behind
 				s.stopped, err = true, nil
 			}
@@ -60,7 +61,7 @@ func (w *worker) endIssuer(ctx context.Context) {
 		s.expectError(client.CodeUnauthenticated, history.Revoked, useAt(n))
 	}
 	s.always(func(ctx context.Context, api *client.Client) error {
-		err := api.DeleteIssuer(ctx, s.name)
+		err := admin.New(api).DeleteIssuer(ctx, s.name)
 		return ignoreIf(s.stopped && hasCode(err, client.CodeIssuerNotFound), err)
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/torture/history"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
@@ -12,11 +13,13 @@ import (
 func (w *worker) endLogin(ctx context.Context) {
 	s := w.newScenario(ctx, "login-")
 	password := w.secret + " of " + s.name
-	s.do(func(ctx context.Context, api *client.Client) error { return api.Register(ctx, s.name, password) })
+	s.do(func(ctx context.Context, api *client.Client) error {
+		return admin.New(api).Register(ctx, s.name, password)
+	})
 	if s.stopped {
 		return
 	}
-	defer s.always(func(ctx context.Context, api *client.Client) error { return api.RemoveUser(ctx, s.name) })
+	defer s.always(func(ctx context.Context, api *client.Client) error { return admin.New(api).RemoveUser(ctx, s.name) })
 	var user *client.Client
 	var token string
 	s.do(func(ctx context.Context, _ *client.Client) (err error) {
@@ -30,7 +33,7 @@ func (w *worker) endLogin(ctx context.Context) {
 		if w.random.IntN(2) == 0 {
 			return user.Logout(ctx)
 		}
-		return api.ChangePassword(ctx, s.name, password, password+", changed")
+		return admin.New(api).ChangePassword(ctx, s.name, password, password+", changed")
 	})
 	for _, n := range w.nodes {
 		s.expectError(client.CodeUnauthenticated, history.Revoked, func(ctx context.Context, _ *client.Client) error {

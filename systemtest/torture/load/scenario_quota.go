@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/torture/history"
 )
 
@@ -32,14 +33,14 @@ func (w *worker) drainTeam(ctx context.Context) {
 
 func limitBytes(prefix string, most int64) call {
 	return func(ctx context.Context, api *client.Client) error {
-		_, err := api.SetQuota(ctx, prefix, client.QuotaUpdate{MaxBytes: &most})
+		_, err := admin.New(api).SetQuota(ctx, prefix, admin.QuotaUpdate{MaxBytes: &most})
 		return err
 	}
 }
 
 func removeQuota(prefix string) call {
 	return func(ctx context.Context, api *client.Client) error {
-		err := api.DeleteQuota(ctx, prefix)
+		err := admin.New(api).DeleteQuota(ctx, prefix)
 		return ignoreIf(hasCode(err, client.CodeQuotaNotFound), err)
 	}
 }
@@ -47,9 +48,9 @@ func removeQuota(prefix string) call {
 // usage returns the open bytes and the limit of a quota. It stops the scenario while the cluster
 // counts its jobs after an upgrade.
 func (s *scenario) usage(prefix string) string {
-	var list client.QuotaList
+	var list admin.QuotaList
 	s.do(func(ctx context.Context, api *client.Client) (err error) {
-		list, err = api.Quotas(ctx)
+		list, err = admin.New(api).Quotas(ctx)
 		return err
 	})
 	s.stopped = s.stopped || list.Counting

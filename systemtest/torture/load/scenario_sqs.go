@@ -14,6 +14,7 @@ import (
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/torture/history"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
@@ -61,23 +62,23 @@ func (w *worker) finishSlowJob(ctx context.Context) {
 // sqsScenario is a scenario with credentials for the SQS API.
 type sqsScenario struct {
 	*scenario
-	key client.APIKey
+	key admin.APIKey
 }
 
 // run runs steps with a new queue and a new API key. Then it revokes the SQS credential, which all nodes must reject at once.
 func (s *sqsScenario) run(settings client.QueueSettings, steps func()) {
 	s.do(func(ctx context.Context, api *client.Client) (err error) {
-		s.key, err = api.CreateAPIKeyWith(ctx, "sqs", client.APIKeySettings{Can: []string{"manage " + s.name}, SQS: true})
+		s.key, err = admin.New(api).CreateAPIKeyWith(ctx, "sqs", admin.APIKeySettings{Can: []string{"manage " + s.name}, SQS: true})
 		return err
 	})
 	if s.stopped {
 		return
 	}
-	defer s.always(func(ctx context.Context, api *client.Client) error { return api.DeleteAPIKey(ctx, s.key.ID) })
+	defer s.always(func(ctx context.Context, api *client.Client) error { return admin.New(api).DeleteAPIKey(ctx, s.key.ID) })
 	s.withQueue(settings, func() {
 		steps()
 		s.do(func(ctx context.Context, api *client.Client) error {
-			_, err := api.UpdateAPIKey(ctx, s.key.ID, client.APIKeyUpdate{SQS: new(false)})
+			_, err := admin.New(api).UpdateAPIKey(ctx, s.key.ID, admin.APIKeyUpdate{SQS: new(false)})
 			return err
 		})
 		for _, n := range s.w.nodes {

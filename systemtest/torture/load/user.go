@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
@@ -50,7 +51,7 @@ func (a *account) secrets() []string {
 // makeUsers registers the users of the load. The first one is the admin.
 func (l *Load) makeUsers(ctx context.Context) error {
 	l.users = []*account{newAccount("admin", nodes.AdminPassword, l.cluster.Token())}
-	admin, err := l.cluster.NewClient(l.users[0].with(client.Config{URLs: l.urls(0)}))
+	asAdmin, err := l.cluster.NewClient(l.users[0].with(client.Config{URLs: l.urls(0)}))
 	if err != nil {
 		return err
 	}
@@ -60,7 +61,7 @@ func (l *Load) makeUsers(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if err := admin.Register(ctx, u.name, u.password, "manage *"); err != nil {
+		if err := admin.New(asAdmin).Register(ctx, u.name, u.password, "manage *"); err != nil {
 			return fmt.Errorf("register %s: %w", u.name, err)
 		}
 		if err := api.Login(ctx); err != nil {

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 )
 
 // Node is one node of a Cluster. Changes to its fields apply at the next start.
@@ -187,13 +188,13 @@ func (n *Node) readiness(want int) error {
 }
 
 // View returns the cluster as this node sees it.
-func (n *Node) View(ctx context.Context) (client.Cluster, error) {
+func (n *Node) View(ctx context.Context) (admin.Cluster, error) {
 	if !n.Running() {
-		return client.Cluster{}, errors.New(n.Name + " is not running")
+		return admin.Cluster{}, errors.New(n.Name + " is not running")
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
-	return n.api.Cluster(ctx)
+	return admin.New(n.api).Cluster(ctx)
 }
 
 // reserved has the UDP ports with which this process reserves its addresses.

@@ -8,7 +8,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/torture/load"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
@@ -16,7 +16,7 @@ import (
 // checkHashes compares the state hashes of all nodes: the latest ones and those of every 1,000th
 // log entry (I6).
 func (r *round) checkHashes(ctx context.Context) {
-	var views []client.Cluster
+	var views []admin.Cluster
 	err := nodes.Until(ctx, nodes.Timeout, "all nodes applied the same entries", func() error {
 		views = nil
 		for _, n := range r.cluster.Nodes {
@@ -39,7 +39,7 @@ func (r *round) checkHashes(ctx context.Context) {
 	}
 }
 
-func sameIndex(views []client.Cluster) bool {
+func sameIndex(views []admin.Cluster) bool {
 	var index uint64
 	for i, v := range views {
 		last := len(v.StateHashes) - 1
@@ -52,7 +52,7 @@ func sameIndex(views []client.Cluster) bool {
 }
 
 // differences describes the entries after which two nodes have different state hashes.
-func differences(views []client.Cluster) (all []string) {
+func differences(views []admin.Cluster) (all []string) {
 	type seen struct{ node, hash string }
 	at := map[uint64]seen{}
 	for _, v := range views {

@@ -6,25 +6,25 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/systemtest/torture/fault"
 	"github.com/fastqueue/fastqueue/systemtest/torture/load"
 )
 
 func TestDifferences(t *testing.T) {
-	view := func(node string, hashes ...client.StateHash) client.Cluster {
-		return client.Cluster{Node: node, StateHashes: hashes}
+	view := func(node string, hashes ...admin.StateHash) admin.Cluster {
+		return admin.Cluster{Node: node, StateHashes: hashes}
 	}
-	a := view("a", client.StateHash{Index: 1000, Hash: "x"}, client.StateHash{Index: 1500, Hash: "y"})
-	b := view("b", client.StateHash{Index: 1500, Hash: "y"})
-	if found := differences([]client.Cluster{a, b}); len(found) != 0 || !sameIndex([]client.Cluster{a, b}) {
+	a := view("a", admin.StateHash{Index: 1000, Hash: "x"}, admin.StateHash{Index: 1500, Hash: "y"})
+	b := view("b", admin.StateHash{Index: 1500, Hash: "y"})
+	if found := differences([]admin.Cluster{a, b}); len(found) != 0 || !sameIndex([]admin.Cluster{a, b}) {
 		t.Errorf("equal states differ: %q", found)
 	}
-	c := view("c", client.StateHash{Index: 1000, Hash: "z"}, client.StateHash{Index: 1600, Hash: "y"})
-	if found := differences([]client.Cluster{a, b, c}); len(found) != 1 || sameIndex([]client.Cluster{a, c}) {
+	c := view("c", admin.StateHash{Index: 1000, Hash: "z"}, admin.StateHash{Index: 1600, Hash: "y"})
+	if found := differences([]admin.Cluster{a, b, c}); len(found) != 1 || sameIndex([]admin.Cluster{a, c}) {
 		t.Errorf("differences %q, want the one at 1000", found)
 	}
-	if sameIndex([]client.Cluster{a, view("d")}) {
+	if sameIndex([]admin.Cluster{a, view("d")}) {
 		t.Error("a node without a state hash has the same index")
 	}
 }

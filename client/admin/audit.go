@@ -1,10 +1,12 @@
-package client
+package admin
 
 import (
 	"context"
 	"iter"
 	"net/url"
 	"time"
+
+	"github.com/fastqueue/fastqueue/client/internal/apicall"
 )
 
 // AuditRecord says who changed the cluster, or tried to.
@@ -39,7 +41,7 @@ func (c *Client) Audit(ctx context.Context, f AuditFilter) iter.Seq2[AuditRecord
 			query.Set(name, value)
 		}
 	}
-	return pages(ctx, c, "/audit", query, func(p *struct {
+	return apicall.Pages(ctx, c.sender, "/audit", query, func(p *struct {
 		Records []AuditRecord `json:"records"`
 	}) []AuditRecord {
 		return p.Records

@@ -1,4 +1,4 @@
-package client
+package admin
 
 import (
 	"context"
@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"net/url"
 	"time"
+
+	"github.com/fastqueue/fastqueue/client/internal/apicall"
 )
 
 // APIKey is a credential for programs. The keys that admins create belong to no user.
@@ -57,7 +59,7 @@ func (c *Client) CreateAPIKeyWith(ctx context.Context, name string, s APIKeySett
 		Key  string   `json:"key,omitzero"`
 	}{name, s.Can, s.ExpiresInDays, s.SQS, s.Key}
 	var k APIKey
-	err := c.do(ctx, call{method: http.MethodPost, path: "/auth/api-keys", in: in, out: &k})
+	err := c.sender.Do(ctx, apicall.Request{Method: http.MethodPost, Path: "/auth/api-keys", In: in, Out: &k})
 	return k, err
 }
 
@@ -75,7 +77,9 @@ type APIKeyUpdate struct {
 
 // UpdateAPIKey changes an API key (admins only). The key itself stays the same.
 func (c *Client) UpdateAPIKey(ctx context.Context, id string, change APIKeyUpdate) (k APIKey, err error) {
-	err = c.do(ctx, call{method: http.MethodPatch, path: "/auth/api-keys/" + url.PathEscape(id), in: change, out: &k, repeatable: true})
+	err = c.sender.Do(ctx, apicall.Request{
+		Method: http.MethodPatch, Path: "/auth/api-keys/" + url.PathEscape(id), In: change, Out: &k, Repeatable: true,
+	})
 	return k, err
 }
 
@@ -85,7 +89,7 @@ func (c *Client) APIKeys(ctx context.Context, createdBy string) iter.Seq2[APIKey
 	if createdBy != "" {
 		query = url.Values{"created_by": {createdBy}}
 	}
-	return pages(ctx, c, "/auth/api-keys", query, func(p *struct {
+	return apicall.Pages(ctx, c.sender, "/auth/api-keys", query, func(p *struct {
 		APIKeys []APIKey `json:"api_keys"`
 	}) []APIKey {
 		return p.APIKeys
@@ -94,5 +98,7 @@ func (c *Client) APIKeys(ctx context.Context, createdBy string) iter.Seq2[APIKey
 
 // DeleteAPIKey deletes an API key, which stops working at once (admins only).
 func (c *Client) DeleteAPIKey(ctx context.Context, id string) error {
-	return c.do(ctx, call{method: http.MethodDelete, path: "/auth/api-keys/" + url.PathEscape(id)})
+	return c.sender.Do(ctx, apicall.Request{
+		Method: http.MethodDelete, Path: "/auth/api-keys/" + url.PathEscape(id),
+	})
 }

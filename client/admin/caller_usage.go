@@ -1,8 +1,10 @@
-package client
+package admin
 
 import (
 	"context"
 	"net/http"
+
+	"github.com/fastqueue/fastqueue/client/internal/apicall"
 )
 
 // CallerUsage is what a user, an API key or the subject of an issuer has asked for in the last minute.
@@ -25,6 +27,8 @@ type CallerList struct {
 // needs the right admin.
 func (c *Client) Callers(ctx context.Context) (CallerList, error) {
 	var list CallerList
-	err := c.do(ctx, call{method: http.MethodGet, path: "/cluster/callers", out: &list, repeatable: true})
+	err := c.sender.Do(ctx, apicall.Request{
+		Method: http.MethodGet, Path: "/cluster/callers", Out: &list, Repeatable: true,
+	})
 	return list, err
 }

@@ -1,9 +1,11 @@
-package client
+package admin
 
 import (
 	"context"
 	"net/http"
 	"net/url"
+
+	"github.com/fastqueue/fastqueue/client/internal/apicall"
 )
 
 // Issuer is a trusted issuer of tokens: a Kubernetes cluster or an OpenID Connect provider.
@@ -39,7 +41,9 @@ type IssuerRule struct {
 
 // SetIssuer creates or replaces a trusted issuer (admins only).
 func (c *Client) SetIssuer(ctx context.Context, name string, s IssuerSettings) (issuer Issuer, err error) {
-	err = c.do(ctx, call{method: http.MethodPut, path: "/auth/issuers/" + url.PathEscape(name), in: s, out: &issuer, repeatable: true})
+	err = c.sender.Do(ctx, apicall.Request{
+		Method: http.MethodPut, Path: "/auth/issuers/" + url.PathEscape(name), In: s, Out: &issuer, Repeatable: true,
+	})
 	return issuer, err
 }
 
@@ -48,11 +52,15 @@ func (c *Client) Issuers(ctx context.Context) ([]Issuer, error) {
 	var list struct {
 		Issuers []Issuer `json:"issuers"`
 	}
-	err := c.do(ctx, call{method: http.MethodGet, path: "/auth/issuers", out: &list, repeatable: true})
+	err := c.sender.Do(ctx, apicall.Request{
+		Method: http.MethodGet, Path: "/auth/issuers", Out: &list, Repeatable: true,
+	})
 	return list.Issuers, err
 }
 
 // DeleteIssuer deletes a trusted issuer, whose tokens stop working at once (admins only).
 func (c *Client) DeleteIssuer(ctx context.Context, name string) error {
-	return c.do(ctx, call{method: http.MethodDelete, path: "/auth/issuers/" + url.PathEscape(name)})
+	return c.sender.Do(ctx, apicall.Request{
+		Method: http.MethodDelete, Path: "/auth/issuers/" + url.PathEscape(name),
+	})
 }

@@ -1,4 +1,4 @@
-package client
+package admin
 
 import (
 	"context"
@@ -7,6 +7,8 @@ import (
 	"io"
 	"net/http"
 	"time"
+
+	"github.com/fastqueue/fastqueue/client/internal/apicall"
 )
 
 const (
@@ -31,12 +33,15 @@ func (c *Client) Backup(ctx context.Context, w io.Writer, stale bool) error {
 	if stale {
 		path += "?consistency=stale"
 	}
-	err := c.do(ctx, call{method: http.MethodGet, path: path, repeatable: true, wait: backupTime, read: func(body io.Reader) error {
+	read := func(body io.Reader) error {
 		if _, err := io.Copy(w, watchedReader{body, stall}); err != nil {
 			return fmt.Errorf("the backup is incomplete: %w", err)
 		}
 		return nil
-	}})
+	}
+	err := c.sender.Do(ctx, apicall.Request{
+		Method: http.MethodGet, Path: path, Repeatable: true, Wait: backupTime, Read: read,
+	})
 	if err != nil && errors.Is(context.Cause(ctx), errBackupStalled) {
 		return errBackupStalled
 	}

@@ -1,10 +1,13 @@
-package client
+package admin
 
 import (
 	"context"
 	"fmt"
 	"net/http"
 	"net/url"
+
+	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/internal/apicall"
 )
 
 // Quota limits all queues whose names begin with its prefix. If several quotas match a name, only
@@ -13,7 +16,7 @@ type Quota struct {
 	Prefix     string `json:"prefix"`
 	MaxBytes   int64  `json:"max_bytes"`   // 0: no limit
 	MaxObjects int64  `json:"max_objects"` // 0: no limit
-	Full       bool   `json:"full"`        // sends fail with CodeQueueFull, whatever the usage
+	Full       bool   `json:"full"`        // sends fail with client.CodeQueueFull, whatever the usage
 
 	Bytes         int64 `json:"bytes"`          // OpenBytes plus FinishedBytes
 	OpenBytes     int64 `json:"open_bytes"`     // unfinished jobs; at MaxBytes, sends fail
@@ -41,29 +44,33 @@ type QuotaUpdate struct {
 
 // Quotas returns the quotas of the queues that the caller may look at.
 func (c *Client) Quotas(ctx context.Context) (list QuotaList, err error) {
-	err = c.do(ctx, call{method: http.MethodGet, path: "/quotas", out: &list, repeatable: true})
+	err = c.sender.Do(ctx, apicall.Request{
+		Method: http.MethodGet, Path: "/quotas", Out: &list, Repeatable: true,
+	})
 	return list, err
 }
 
 // SetQuota creates or changes the quota for a prefix such as "ads." (admins only).
 func (c *Client) SetQuota(ctx context.Context, prefix string, u QuotaUpdate) (q Quota, err error) {
-	err = c.writeQuota(ctx, prefix, call{method: http.MethodPatch, in: u, out: &q, repeatable: true})
+	err = c.writeQuota(ctx, prefix, apicall.Request{
+		Method: http.MethodPatch, In: u, Out: &q, Repeatable: true,
+	})
 	return q, err
 }
 
 // DeleteQuota deletes a quota, but none of its queues (admins only). It fails with
-// CodeQuotaNotFound if no quota has exactly this prefix.
+// client.CodeQuotaNotFound if no quota has exactly this prefix.
 func (c *Client) DeleteQuota(ctx context.Context, prefix string) error {
-	return c.writeQuota(ctx, prefix, call{method: http.MethodDelete})
+	return c.writeQuota(ctx, prefix, apicall.Request{Method: http.MethodDelete})
 }
 
-func (c *Client) writeQuota(ctx context.Context, prefix string, request call) error {
+func (c *Client) writeQuota(ctx context.Context, prefix string, r apicall.Request) error {
 	if prefix == "" || prefix == "." || prefix == ".." { // these would give the URL another path
-		return &Error{
-			Status: http.StatusBadRequest, Code: CodeInvalid, Outcome: NotApplied,
+		return &client.Error{
+			Status: http.StatusBadRequest, Code: client.CodeInvalid, Outcome: client.NotApplied,
 			Detail: fmt.Sprintf(`prefix must be the start of a queue name, such as "ads.", and not %q.`, prefix),
 		}
 	}
-	request.path = "/quotas/" + url.PathEscape(prefix)
-	return c.do(ctx, request)
+	r.Path = "/quotas/" + url.PathEscape(prefix)
+	return c.sender.Do(ctx, r)
 }

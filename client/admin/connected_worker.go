@@ -1,12 +1,15 @@
-package client
+package admin
 
 import (
 	"context"
+	"net/url"
 	"slices"
 	"time"
+
+	"github.com/fastqueue/fastqueue/client/internal/apicall"
 )
 
-// Worker is a call of Work, or another subscription on a stream. Workers that receive with HTTP requests are not connected.
+// Worker is a call of client.Client.Work, or another subscription on a stream. Workers that receive with HTTP requests are not connected.
 type Worker struct {
 	ID      string    `json:"id"`   // of the subscription
 	Name    string    `json:"name"` // as the worker has chosen it; may be empty
@@ -42,7 +45,7 @@ func (c *Client) Workers(ctx context.Context, queue string) (WorkerList, error) 
 		all.MissingNodes = withMissing(all.MissingNodes, page.MissingNodes)
 		return page.Workers
 	}
-	for w, err := range pages(ctx, c, queuePath(queue)+"/workers", nil, items, func(w Worker) string { return w.ID }) {
+	for w, err := range apicall.Pages(ctx, c.sender, "/queues/"+url.PathEscape(queue)+"/workers", nil, items, func(w Worker) string { return w.ID }) {
 		if err != nil {
 			return WorkerList{}, err
 		}
@@ -91,7 +94,7 @@ func (c *Client) WorkerProcesses(ctx context.Context) (WorkerProcessList, error)
 		all.MissingNodes = withMissing(all.MissingNodes, page.MissingNodes)
 		return page.Workers
 	}
-	for p, err := range pages(ctx, c, "/workers", nil, items, func(p WorkerProcess) string { return p.ID }) {
+	for p, err := range apicall.Pages(ctx, c.sender, "/workers", nil, items, func(p WorkerProcess) string { return p.ID }) {
 		if err != nil {
 			return WorkerProcessList{}, err
 		}

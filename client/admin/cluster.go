@@ -1,10 +1,12 @@
-package client
+package admin
 
 import (
 	"context"
 	"net/http"
 	"net/url"
 	"time"
+
+	"github.com/fastqueue/fastqueue/client/internal/apicall"
 )
 
 // changeTime is how long a node may take to change members or the leadership.
@@ -79,21 +81,27 @@ type Member struct {
 // Cluster returns the cluster as one node sees it. It needs no leader, but the data may be old.
 func (c *Client) Cluster(ctx context.Context) (Cluster, error) {
 	var v Cluster
-	err := c.do(ctx, call{method: http.MethodGet, path: "/cluster", out: &v, repeatable: true})
+	err := c.sender.Do(ctx, apicall.Request{
+		Method: http.MethodGet, Path: "/cluster", Out: &v, Repeatable: true,
+	})
 	return v, err
 }
 
 // ClusterNow returns the cluster with fresh data from all members. It needs a leader.
 func (c *Client) ClusterNow(ctx context.Context) (Cluster, error) {
 	var v Cluster
-	err := c.do(ctx, call{method: http.MethodGet, path: "/cluster?consistency=linearizable", out: &v, repeatable: true})
+	err := c.sender.Do(ctx, apicall.Request{
+		Method: http.MethodGet, Path: "/cluster?consistency=linearizable", Out: &v, Repeatable: true,
+	})
 	return v, err
 }
 
 // RemoveMember removes a node from the cluster. It fails with status 409 if the cluster would lose
 // its quorum.
 func (c *Client) RemoveMember(ctx context.Context, name string) error {
-	return c.do(ctx, call{method: http.MethodDelete, path: "/cluster/members/" + url.PathEscape(name), wait: changeTime})
+	return c.sender.Do(ctx, apicall.Request{
+		Method: http.MethodDelete, Path: "/cluster/members/" + url.PathEscape(name), Wait: changeTime,
+	})
 }
 
 // TransferLeadership transfers the leadership to a member, or to the most up-to-date voter if the
@@ -105,7 +113,9 @@ func (c *Client) TransferLeadership(ctx context.Context, name string) (leader st
 	var out struct {
 		Leader string `json:"leader"`
 	}
-	err = c.do(ctx, call{method: http.MethodPost, path: "/cluster/leader", in: in, out: &out, wait: changeTime, repeatable: name != ""})
+	err = c.sender.Do(ctx, apicall.Request{
+		Method: http.MethodPost, Path: "/cluster/leader", In: in, Out: &out, Wait: changeTime, Repeatable: name != "",
+	})
 	return out.Leader, err
 }
 
@@ -115,7 +125,9 @@ func (c *Client) ResumeCluster(ctx context.Context) (wasPaused bool, err error) 
 	var out struct {
 		WasPaused bool `json:"was_paused"`
 	}
-	err = c.do(ctx, call{method: http.MethodPost, path: "/cluster/resume", out: &out, repeatable: true})
+	err = c.sender.Do(ctx, apicall.Request{
+		Method: http.MethodPost, Path: "/cluster/resume", Out: &out, Repeatable: true,
+	})
 	return out.WasPaused, err
 }
 
@@ -133,14 +145,16 @@ func (c *Client) CreateJoinToken(ctx context.Context, expiresIn time.Duration) (
 		Seconds int64 `json:"expires_in_seconds"`
 	}{int64(expiresIn.Seconds())}
 	var t JoinToken
-	err := c.do(ctx, call{method: http.MethodPost, path: "/cluster/join-tokens", in: in, out: &t})
+	err := c.sender.Do(ctx, apicall.Request{
+		Method: http.MethodPost, Path: "/cluster/join-tokens", In: in, Out: &t,
+	})
 	return t, err
 }
 
 // RotateKeys ends all logins and revokes all join tokens. API keys stay valid. It returns a new join token that does not expire.
 func (c *Client) RotateKeys(ctx context.Context) (JoinToken, error) {
 	var t JoinToken
-	err := c.do(ctx, call{method: http.MethodPost, path: "/cluster/rotate-keys", out: &t})
+	err := c.sender.Do(ctx, apicall.Request{Method: http.MethodPost, Path: "/cluster/rotate-keys", Out: &t})
 	return t, err
 }
 
@@ -149,11 +163,15 @@ func (c *Client) JoinTokens(ctx context.Context) ([]JoinToken, error) {
 	var list struct {
 		JoinTokens []JoinToken `json:"join_tokens"`
 	}
-	err := c.do(ctx, call{method: http.MethodGet, path: "/cluster/join-tokens", out: &list, repeatable: true})
+	err := c.sender.Do(ctx, apicall.Request{
+		Method: http.MethodGet, Path: "/cluster/join-tokens", Out: &list, Repeatable: true,
+	})
 	return list.JoinTokens, err
 }
 
 // RevokeJoinToken revokes a join token. Nodes that have joined with it stay members.
 func (c *Client) RevokeJoinToken(ctx context.Context, id string) error {
-	return c.do(ctx, call{method: http.MethodDelete, path: "/cluster/join-tokens/" + url.PathEscape(id)})
+	return c.sender.Do(ctx, apicall.Request{
+		Method: http.MethodDelete, Path: "/cluster/join-tokens/" + url.PathEscape(id),
+	})
 }

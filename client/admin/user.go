@@ -1,4 +1,4 @@
-package client
+package admin
 
 import (
 	"context"
@@ -7,6 +7,9 @@ import (
 	"net/http"
 	"net/url"
 	"time"
+
+	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/internal/apicall"
 )
 
 // User is a user of the cluster.
@@ -28,7 +31,9 @@ type Caller struct {
 
 // Caller returns whose credential the client has, and what it allows.
 func (c *Client) Caller(ctx context.Context) (caller Caller, err error) {
-	err = c.do(ctx, call{method: http.MethodGet, path: "/auth/me", out: &caller, repeatable: true})
+	err = c.sender.Do(ctx, apicall.Request{
+		Method: http.MethodGet, Path: "/auth/me", Out: &caller, Repeatable: true,
+	})
 	return caller, err
 }
 
@@ -40,16 +45,18 @@ type credentials struct {
 }
 
 // Register creates a user with these rights (admins only). Without rights, it also works for everyone
-// if registration is open, and the node decides what the user can do. It fails with CodeUserExists if
+// if registration is open, and the node decides what the user can do. It fails with client.CodeUserExists if
 // the name is taken. An empty slice that is not nil creates a user without any right (admins only).
 func (c *Client) Register(ctx context.Context, username, password string, can ...string) error {
-	register := call{method: http.MethodPost, path: "/auth/register", in: credentials{username, password, can}, anonymous: can == nil}
-	err := c.do(ctx, register)
-	if e, ok := errors.AsType[*Error](err); !ok || e.Code != CodeRegistrationClosed || !c.sessions.hasCredentials() {
+	register := apicall.Request{
+		Method: http.MethodPost, Path: "/auth/register", In: credentials{username, password, can}, Anonymous: can == nil,
+	}
+	err := c.sender.Do(ctx, register)
+	if e, ok := errors.AsType[*client.Error](err); !ok || e.Code != client.CodeRegistrationClosed || !c.sender.HasCredentials() {
 		return err
 	}
-	register.anonymous = false
-	return c.do(ctx, register)
+	register.Anonymous = false
+	return c.sender.Do(ctx, register)
 }
 
 // ChangePassword changes the password of a user. This ends the logins of the user.
@@ -59,20 +66,26 @@ func (c *Client) ChangePassword(ctx context.Context, username, oldPassword, newP
 		Old      string `json:"old_password"`
 		New      string `json:"new_password"`
 	}{username, oldPassword, newPassword}
-	return c.do(ctx, call{method: http.MethodPost, path: "/auth/change-password", in: in, anonymous: true})
+	return c.sender.Do(ctx, apicall.Request{
+		Method: http.MethodPost, Path: "/auth/change-password", In: in, Anonymous: true,
+	})
 }
 
 // ResetPassword replaces the password of a user without the old one (admins only).
 func (c *Client) ResetPassword(ctx context.Context, username, newPassword string) error {
-	return c.do(ctx, call{method: http.MethodPost, path: "/auth/reset-password", in: newPasswordOf(username, newPassword)})
+	return c.sender.Do(ctx, apicall.Request{
+		Method: http.MethodPost, Path: "/auth/reset-password", In: newPasswordOf(username, newPassword),
+	})
 }
 
 // ResetPasswordLocally replaces the password of a user without credentials. secret is the content
 // of the file local-secret in the data directory of the node, which must run on this machine. Each
 // secret works once.
 func (c *Client) ResetPasswordLocally(ctx context.Context, secret, username, newPassword string) error {
-	return c.do(ctx, call{method: http.MethodPost, path: "/auth/reset-password", in: newPasswordOf(username, newPassword),
-		authorization: "Local " + secret, host: "localhost"}) // the node accepts only local names here
+	return c.sender.Do(ctx, apicall.Request{
+		Method: http.MethodPost, Path: "/auth/reset-password", In: newPasswordOf(username, newPassword),
+		Authorization: "Local " + secret, Host: "localhost", // the node accepts only local names here
+	})
 }
 
 type passwordReset struct {
@@ -86,18 +99,22 @@ func newPasswordOf(username, password string) passwordReset { return passwordRes
 // Queues stay, and so do API keys unless the user is their Owner.
 func (c *Client) DeleteUser(ctx context.Context, username, password string) error {
 	in := credentials{Username: username, Password: password}
-	return c.do(ctx, call{method: http.MethodPost, path: "/auth/delete", in: in, anonymous: true})
+	return c.sender.Do(ctx, apicall.Request{
+		Method: http.MethodPost, Path: "/auth/delete", In: in, Anonymous: true,
+	})
 }
 
 // RemoveUser deletes a user with its logins (admins only). APIKeys returns the keys that the user has
 // created, which keep working unless the user is their Owner.
 func (c *Client) RemoveUser(ctx context.Context, username string) error {
-	return c.do(ctx, call{method: http.MethodDelete, path: "/auth/users/" + url.PathEscape(username)})
+	return c.sender.Do(ctx, apicall.Request{
+		Method: http.MethodDelete, Path: "/auth/users/" + url.PathEscape(username),
+	})
 }
 
 // Users returns all users in the order of their names (admins only). It ends after an error.
 func (c *Client) Users(ctx context.Context) iter.Seq2[User, error] {
-	return pages(ctx, c, "/auth/users", nil, func(p *struct {
+	return apicall.Pages(ctx, c.sender, "/auth/users", nil, func(p *struct {
 		Users []User `json:"users"`
 	}) []User {
 		return p.Users
@@ -109,5 +126,7 @@ func (c *Client) SetRights(ctx context.Context, username string, can []string) e
 	in := struct {
 		Can []string `json:"can"`
 	}{can}
-	return c.do(ctx, call{method: http.MethodPatch, path: "/auth/users/" + url.PathEscape(username), in: in, repeatable: true})
+	return c.sender.Do(ctx, apicall.Request{
+		Method: http.MethodPatch, Path: "/auth/users/" + url.PathEscape(username), In: in, Repeatable: true,
+	})
 }
