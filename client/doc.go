@@ -76,7 +76,7 @@ package client
 
 // For contributors: internal/stream has the WebSocket, and internal/worker decides when jobs run.
 // stream*.go and work*.go connect them to the types of the API, and work_step*.go has the steps.
-// ensure.go creates queues and sets that may exist, and caller.go makes a retry come from the same caller.
+// exchange.go sends a request and retries it, and app_hook.go has what package app needs beyond the public API.
 // internal/joboutput buffers the live output of work_live_output.go, and output.go reads it.
 // internal/dial opens connections without waiting for a dead machine.
 // Package clienttest runs a job through internal/dryrun, and package admin sends its requests through internal/apicall.

@@ -8,6 +8,7 @@ import (
 	"iter"
 	"net/http"
 	"net/url"
+	"strings"
 
 	"github.com/fastqueue/fastqueue/client/internal/apicall"
 )
@@ -179,3 +180,26 @@ func (c *Client) DeleteQueueIfUnused(ctx context.Context, name string) error {
 }
 
 func queuePath(name string) string { return "/queues/" + url.PathEscape(name) }
+
+// EnsureQueue creates a queue unless it exists, so a program can call it at each start. For an existing queue, any
+// right on it is enough. Its settings do not change, and Queue.Warning names the given ones that differ. Use
+// UpdateQueue to change them. Queue.Warning also reports a DeadLetterQueue that does not exist yet.
+//
+// It fails with CodeQueueExists if the existing queue lacks one of the Topics, or is no topic despite Topic.
+// It also fails if the queue is no limiter despite Limiter, or has a QueueDetails.Refusal.
+func (c *Client) EnsureQueue(ctx context.Context, name string, s QueueSettings) (Queue, error) {
+	declaration, err := c.declare(name, s)
+	if err != nil {
+		return Queue{}, err
+	}
+	result, err := c.deploy(ctx, map[string]any{"mode": "create", "queues": []jsontext.Value{declaration}})
+	if err != nil {
+		return Queue{}, err
+	}
+	q, err := c.Queue(ctx, name)
+	if len(result.Changes) == 0 { // the notes about a new queue include its warning
+		result.Notes = append(result.Notes, q.Warning)
+	}
+	q.Warning = strings.TrimSpace(strings.Join(result.Notes, " "))
+	return q.Queue, err
+}

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"encoding/json/v2"
+	"fmt"
 	"iter"
 	"net/http"
 	"net/url"
@@ -141,4 +142,43 @@ func (d *Delivery) SetCounts() (counts SetCounts, ok bool) {
 	a, ok := d.Attributes[SetAttribute]
 	ok = ok && json.Unmarshal([]byte(a.StringValue), &counts) == nil
 	return counts, ok
+}
+
+// FillSet creates a set, calls fill to send its members, and seals it. A job that fans out with it can be retried at
+// any point: FillSet continues an open set of that name, and skips fill if the set is sealed. Give each member a Key
+// that contains the name, or a retry before the seal sends it twice.
+//
+// fill must use Send or SendBatch, because follow-up messages would come after the seal. FillSet fails with
+// CodeSetExists if the set has another queue, or differs in whether it has a message. It replaces an expired set, but
+// fails with CodeSetExpired while that has open members.
+func (c *Client) FillSet(ctx context.Context, name string, s SetSettings, fill func() error) (Set, error) {
+	set, err := c.ensureSet(ctx, name, s)
+	if err != nil || set.Sealed {
+		return set, err
+	}
+	if err := fill(); err != nil && !hasCode(err, CodeSetSealed) { // another run of the job was faster
+		return set, err
+	}
+	return c.SealSet(ctx, name)
+}
+
+func (c *Client) ensureSet(ctx context.Context, name string, s SetSettings) (Set, error) {
+	set, exists := c.CreateSet(ctx, name, s)
+	if !hasCode(exists, CodeSetExists) {
+		return set, exists
+	}
+	switch set, err := c.Set(ctx, name); {
+	case err != nil:
+		return Set{}, err
+	case set.Queue != s.Queue || set.HasMessage != (s.Message != nil):
+		return Set{}, exists
+	case set.Status != "expired":
+		return set, nil
+	case set.Open > 0:
+		return Set{}, entryError(CodeSetExpired, fmt.Sprintf("The set %s has expired. Try again when its %d open members have ended.", name, set.Open))
+	}
+	if _, err := c.DeleteSet(ctx, name); err != nil {
+		return Set{}, err
+	}
+	return c.CreateSet(ctx, name, s)
 }

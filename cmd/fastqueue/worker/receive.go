@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -340,4 +341,20 @@ func (o *receiveOptions) show(c *cobra.Command, deliveries []client.Delivery) er
 		return fmt.Errorf("output: %w", err)
 	}
 	return nil
+}
+
+// times returns an ordinal number: "1st time".
+func times(n int) string {
+	suffix := "th"
+	if n/10%10 != 1 {
+		switch n % 10 {
+		case 1:
+			suffix = "st"
+		case 2:
+			suffix = "nd"
+		case 3:
+			suffix = "rd"
+		}
+	}
+	return strconv.Itoa(n) + suffix + " time"
 }
