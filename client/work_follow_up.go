@@ -175,10 +175,10 @@ func (w *consumer) sendWhenRoom(ctx context.Context, j *job, e *ending) error {
 func (w *consumer) awaitRoom(ctx context.Context, j *job, e *ending, full error) error {
 	w.reportWait(j, e, full)
 	if e.step == nil {
-		j.lease.Block()
+		j.lease.LendSlot()
 	} else {
 		defer j.flow().pauses.begin()() // after the time limit, the step would run again
-		defer j.lease.BlockSave()()
+		defer j.lease.LendSlotDuringSave()()
 		defer j.made.clearStatus()
 	}
 	var renewed time.Time

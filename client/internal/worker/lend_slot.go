@@ -2,22 +2,23 @@ package worker
 
 import "github.com/fastqueue/fastqueue/client/internal/retry"
 
-// Block lets other queues run their jobs in place of one that waits for room. It keeps a slot of its own queue.
-func (j *Job) Block() {
+// LendSlot lets other queues run a job in place of this one, which waits for room in a full queue.
+// The job keeps a slot of its own queue.
+func (j *Job) LendSlot() {
 	w := j.worker
 	process.leave(j)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.setBlocked(j, true)
+	w.setSlotLent(j, true)
 }
 
-// setBlocked lends the slot of a job to the other queues, or takes it back. The caller holds the mutex.
-func (w *Worker) setBlocked(j *Job, isBlocked bool) {
-	if j.slot < 0 || j.blocked == isBlocked {
+// setSlotLent lends the slot of a job to the other queues, or takes it back. The caller holds the mutex.
+func (w *Worker) setSlotLent(j *Job, isLent bool) {
+	if j.slot < 0 || j.blocked == isLent {
 		return
 	}
-	j.blocked = isBlocked
-	if isBlocked {
+	j.blocked = isLent
+	if isLent {
 		w.blocked++
 	} else {
 		w.blocked--
@@ -26,9 +27,9 @@ func (w *Worker) setBlocked(j *Job, isBlocked bool) {
 	w.startNext()
 }
 
-// BlockSave is Block for the save of a step. The handler goes on after resume, which therefore
-// waits for a slot of the pool.
-func (j *Job) BlockSave() (resume func()) {
+// LendSlotDuringSave is LendSlot for the save of a step. The handler goes on after resume, which
+// therefore waits for a slot of the pool.
+func (j *Job) LendSlotDuringSave() (resume func()) {
 	w := j.worker
 	w.countBlockedSave(j, 1)
 	return func() {
@@ -46,7 +47,7 @@ func (w *Worker) countBlockedSave(j *Job, change int16) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	j.blockedSaves += change
-	w.setBlocked(j, j.blockedSaves > 0)
+	w.setSlotLent(j, j.blockedSaves > 0)
 }
 
 // isPoolOverfull reports whether more jobs use slots than the pool has.
