@@ -1,7 +1,7 @@
 package client
 
 import (
-	"encoding/json"
+	"encoding/json" // v1: the types of users' step values are written for its rules
 	"fmt"
 )
 

@@ -2,7 +2,7 @@ package client
 
 import (
 	"context"
-	"encoding/json"
+	"encoding/json" // v1: it reads stored values as a step does, with exact numbers
 	"errors"
 	"fmt"
 	"log/slog"

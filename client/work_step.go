@@ -2,7 +2,7 @@ package client
 
 import (
 	"context"
-	"encoding/json"
+	"encoding/json" // v1: step values are stored, and their types are written for its rules
 	"errors"
 	"fmt"
 	"reflect"

@@ -5,7 +5,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
-	"encoding/json"
+	"encoding/json" // v1: it reads the stored Meta of a call, which any worker may have written
 	"encoding/json/jsontext"
 	"errors"
 	"fmt"

@@ -2,7 +2,7 @@ package client
 
 import (
 	"context"
-	"encoding/json"
+	"encoding/json" // v1: the types of users' signals are written for its rules
 	"fmt"
 	"slices"
 	"strings"

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 	"database/sql"
-	"encoding/json"
+	"encoding/json" // v1: these bytes are stored in the outbox, with sorted map keys
 	"errors"
 	"fmt"
 	"maps"

@@ -3,7 +3,7 @@ package app
 import (
 	"cmp"
 	"context"
-	"encoding/json"
+	"encoding/json" // v1, like convert in outbox.go
 	"errors"
 
 	"github.com/fastqueue/fastqueue/client"

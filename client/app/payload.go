@@ -1,7 +1,7 @@
 package app
 
 import (
-	"encoding/json"
+	"encoding/json" // v1: the types of users' payloads are written for its rules
 	jsonv2 "encoding/json/v2"
 	"fmt"
 	"reflect"

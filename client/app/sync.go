@@ -2,7 +2,7 @@ package app
 
 import (
 	"context"
-	"encoding/json"
+	"encoding/json" // v1: users keep and compare the export, with its sorted map keys
 	"io"
 
 	"github.com/fastqueue/fastqueue/client/internal/apphook"

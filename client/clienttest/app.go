@@ -2,7 +2,7 @@ package clienttest
 
 import (
 	"context"
-	"encoding/json"
+	"encoding/json" // v1, as package client uses for users' values
 	"sync"
 	"testing"
 	"time"

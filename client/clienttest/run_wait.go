@@ -1,7 +1,7 @@
 package clienttest
 
 import (
-	"encoding/json"
+	"encoding/json" // v1, as package client uses for users' values
 	"errors"
 	"fmt"
 	"slices"

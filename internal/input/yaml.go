@@ -1,7 +1,7 @@
 package input
 
 import (
-	"encoding/json"
+	"encoding/json" // v1: users see the text and the position of its syntax errors
 	"encoding/json/jsontext"
 	"errors"
 	"fmt"

@@ -3,7 +3,7 @@ package jsoncheck
 import (
 	"bytes"
 	"encoding"
-	"encoding/json"
+	"encoding/json" // v1: it writes users' values, which are stored
 	jsonv2 "encoding/json/v2"
 	"errors"
 	"reflect"

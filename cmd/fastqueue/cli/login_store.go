@@ -3,7 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
-	"encoding/json"
+	"encoding/json" // v1: the file of saved logins keeps its format
 	"errors"
 	"fmt"
 	"io"

@@ -2,7 +2,7 @@ package dev
 
 import (
 	"context"
-	"encoding/json"
+	"encoding/json" // v1: it reads an order that a user has edited as a typed job does
 	"errors"
 	"fmt"
 	"math/rand/v2"

@@ -2,7 +2,8 @@ package job
 
 import (
 	"context"
-	"encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"io"
@@ -122,14 +123,11 @@ func signalValue(text string) (value string, isQuoted bool, err error) {
 		return "", false, errors.New("the value is not UTF-8 text: encode it, for example with base64")
 	case value == "":
 		return "", false, errors.New("the value is empty: give one, or leave it out")
-	case json.Valid([]byte(value)):
+	case jsontext.Value(value).IsValid(jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true)):
 		return value, false, nil
 	case strings.ContainsAny(value[:1], `{["'`): // a shell has probably removed or kept quotes
 		return "", false, fmt.Errorf(`the value %s is not valid JSON: check the quotes, as in '{"by": "ada"}'`, cell(value, maxDetails))
 	}
-	var b strings.Builder
-	e := json.NewEncoder(&b)
-	e.SetEscapeHTML(false)
-	err = e.Encode(value)
-	return strings.TrimSpace(b.String()), true, err
+	quoted, err := json.Marshal(value, jsontext.EscapeForJS(true))
+	return string(quoted), true, err
 }

@@ -2,7 +2,7 @@ package manifest
 
 import (
 	"context"
-	"encoding/json"
+	"encoding/json" // v1: plans compare and print this text, with its sorted map keys
 	"fmt"
 	"iter"
 	"reflect"

@@ -2,7 +2,8 @@ package manifest
 
 import (
 	"cmp"
-	"encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 )
 
 // Schema returns the JSON schema of a file. helps has descriptions by the name of a field, for fields without their own.
@@ -11,14 +12,14 @@ func Schema(helps map[string]string) []byte {
 	for _, k := range kinds {
 		sections[k.section] = object{"type": "array", "items": objectSchema(k.fields, helps)}
 	}
-	b, _ := json.MarshalIndent(object{ // all its types have JSON
+	b, _ := json.Marshal(object{ // all its types have JSON
 		"$schema":              "http://json-schema.org/draft-07/schema#",
 		"title":                "File for fastqueue apply",
 		"type":                 "object",
 		"properties":           sections,
 		"patternProperties":    object{"^x-": object{"description": "A place for YAML anchors. It has no effect."}},
 		"additionalProperties": false,
-	}, "", "  ")
+	}, json.Deterministic(true), jsontext.WithIndent("  "), jsontext.EscapeForHTML(true))
 	return append(b, '\n')
 }
 

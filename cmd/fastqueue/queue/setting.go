@@ -1,7 +1,7 @@
 package queue
 
 import (
-	"encoding/json"
+	"encoding/json" // v1: it replaces invalid UTF-8 in a flag, which v2 rejects
 	"errors"
 	"fmt"
 	"math"

@@ -2,7 +2,7 @@ package worker
 
 import (
 	"context"
-	"encoding/json"
+	"encoding/json" // v1: users' commands read this text, with its sorted map keys
 	"errors"
 	"fmt"
 	"slices"

@@ -6,7 +6,7 @@ import (
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/base64"
-	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"html"
@@ -146,7 +146,7 @@ func (t *webTarget) post(ctx context.Context, d *client.Delivery, now time.Time)
 	}
 	r.Header.Set("User-Agent", "fastqueue")
 	r.Header.Set("Content-Type", "text/plain; charset=utf-8")
-	if json.Valid([]byte(d.Body)) {
+	if jsontext.Value(d.Body).IsValid(jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true)) {
 		r.Header.Set("Content-Type", "application/json")
 	}
 	if user := t.url.User; user != nil {
