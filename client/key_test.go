@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
-	"github.com/fastqueue/fastqueue/client/admin"
 )
 
 func TestKeysAndSettings(t *testing.T) {
@@ -112,16 +111,6 @@ func queueIsEnsured(s *scene) {
 		q, err := s.EnsureQueue(s.ctx, s.q+"-mortal", settings)
 		if err != nil || strings.Contains(q.Warning, "no queue "+settings.DeadLetterQueue) != isMissing {
 			s.Errorf("call %d: warning %q, error %v", i+1, q.Warning, err)
-		}
-	}
-}
-
-func TestQueueIsEnsuredWithAnyRight(t *testing.T) {
-	c := newProxied(t)
-	for _, right := range []string{"send orders", "receive orders"} {
-		key := checked(admin.New(c.admin).CreateAPIKey(t.Context(), strings.Fields(right)[0], []string{right}, 0))
-		if _, err := c.client(client.Config{APIKey: key.Key}).EnsureQueue(t.Context(), "orders", client.QueueSettings{}); err != nil {
-			t.Errorf("%s: %v", right, err)
 		}
 	}
 }

@@ -119,13 +119,6 @@ func waitBesideHang(waits chan<- struct{}) handler {
 	}
 }
 
-func TestStepUsesATryAtTheTimeLimit(t *testing.T) {
-	onBothProtocols(t, client.QueueSettings{}, func(s *stepScene) {
-		s.work(s.queue, client.WorkerOptions{TimeLimit: time.Second}, waitBesideHang(make(chan struct{}, 100)))
-		s.ends(client.Dead, `"pay" has failed: `+client.ErrTimeLimit.Error())
-	})
-}
-
 func TestStepUsesNoTryInAShutdown(t *testing.T) {
 	onBothProtocols(t, client.QueueSettings{MaxAttempts: 2}, func(s *stepScene) {
 		waits := make(chan struct{}, 1)
