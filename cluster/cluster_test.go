@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/fastqueue/fastqueue/cluster/metrics"
 	"github.com/fastqueue/fastqueue/cluster/replica"
 	"github.com/fastqueue/fastqueue/cluster/transport"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
@@ -171,7 +172,7 @@ func (c *testCluster) config(i int) Config {
 		Logger:  hclog.New(&hclog.LoggerOptions{Name: name(i), Level: hclog.Warn, Output: c.log}),
 		Exit:    func(code int, reason string) { c.t.Errorf("%s ends with code %d: %s", name(i), code, reason) },
 		Restart: func(reason string) { c.t.Errorf("%s wants to start again: %s", name(i), reason) },
-		Metrics: NewMetrics(prometheus.NewRegistry()),
+		Metrics: metrics.NewCounters(prometheus.NewRegistry()),
 		Dial:    c.dial,
 		Disk:    func(string) (free, total uint64, err error) { return 1 << 40, 1 << 40, nil },
 		// Longer than in production, so that a busy test machine does not cause elections.

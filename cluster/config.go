@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/fastqueue/fastqueue/cluster/logstore"
+	"github.com/fastqueue/fastqueue/cluster/metrics"
 	"github.com/fastqueue/fastqueue/cluster/replica"
 	"github.com/fastqueue/fastqueue/fsm/memory"
 )
@@ -37,8 +38,8 @@ type Config struct {
 	Logger           hclog.Logger
 	DiskReserve      DiskReserve // zero: the larger of 5 % and 1 GiB
 	LevelDelay       time.Duration
-	DrainTime        time.Duration // how long the node sends its clients away before it is removed
-	Metrics          *Metrics      // of this node only; may be nil
+	DrainTime        time.Duration     // how long the node sends its clients away before it is removed
+	Metrics          *metrics.Counters // no other node may share them; may be nil
 	Backups          BackupSchedule
 	Memory           memory.Limit // of the process; 0: none
 
@@ -79,7 +80,7 @@ func (c Config) withDefaults() Config {
 		c.Logger = hclog.NewNullLogger()
 	}
 	if c.Metrics == nil {
-		c.Metrics = NewMetrics(nil)
+		c.Metrics = metrics.NewCounters(nil)
 	}
 	if c.Wall == nil {
 		c.Wall = time.Now

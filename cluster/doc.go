@@ -38,7 +38,7 @@
 //     contents of rejected sends out of the log.
 //   - Members: bootstrap.go, join.go, members.go, remove_member.go with drain.go, discovery.go (new addresses)
 //     and level.go and old_level.go (upgrades).
-//   - Health: view.go, ready.go, tolerance.go, metrics*.go, and worker*.go and caller_usage.go, which gather
+//   - Health: view.go, ready.go, tolerance.go, and worker*.go and caller_usage.go, which gather
 //     their lists with ask_members.go. handover.go moves the leadership away from a node that limps,
 //     write_health.go tells whether writes succeed, state_check.go looks for damaged files, and
 //     twin.go and move.go stop the copy of a running node.

@@ -98,8 +98,8 @@ func (k *killing) round(round int) {
 
 func countRepeats(nodes []*Node) (repeats, remembered int) {
 	for _, n := range nodes {
-		repeats += int(testutil.ToFloat64(n.config.Metrics.retries))
-		remembered += int(testutil.ToFloat64(n.config.Metrics.retriesApplied))
+		repeats += int(testutil.ToFloat64(n.config.Metrics.Retries))
+		remembered += int(testutil.ToFloat64(n.config.Metrics.RetriesApplied))
 	}
 	return repeats, remembered
 }

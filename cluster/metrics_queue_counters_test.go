@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fastqueue/fastqueue/cluster/metrics"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -33,7 +34,7 @@ func TestCountersOfOtherQueuesShowOnlyIncreases(t *testing.T) {
 	t.Parallel()
 	virtual(t, "wal", 1, measured, func(c *virtualCluster) {
 		var all sync.WaitGroup
-		for i := range maxQueueSeries {
+		for i := range metrics.MaxQueueSeries {
 			all.Go(func() { c.createQueue(0, fmt.Sprintf("m%04d", i)) })
 		}
 		all.Wait()

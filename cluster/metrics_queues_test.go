@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/fastqueue/fastqueue/cluster/metrics"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
@@ -213,7 +214,7 @@ func TestQueueSeriesAreLimited(t *testing.T) {
 			})
 		}
 		all.Wait()
-		for _, extra := range []string{otherQueues, "z1", "z2"} {
+		for _, extra := range []string{metrics.OtherQueues, "z1", "z2"} {
 			c.createQueue(0, extra)
 			c.send(0, extra, "m")
 		}
@@ -225,8 +226,8 @@ func TestQueueSeriesAreLimited(t *testing.T) {
 			}
 			return series
 		}
-		if got := count(n.registry()); got != maxQueueSeries+1 {
-			t.Errorf("%d queues have series, want %d and the sum of the others", got, maxQueueSeries)
+		if got := count(n.registry()); got != metrics.MaxQueueSeries+1 {
+			t.Errorf("%d queues have series, want %d and the sum of the others", got, metrics.MaxQueueSeries)
 		}
 		if got := n.must(t, "queue_messages", "queue=_other", "state=ready"); got != 3 {
 			t.Errorf("the others hold %v messages, want 3", got)

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fastqueue/fastqueue/cluster/metrics"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -45,7 +46,7 @@ func TestBlockedQueuesHaveAMetric(t *testing.T) {
 		c.send(0, "ads.full", "job")
 		put := &fsmpb.PutQuota{Prefix: "ads.", MaxBytes: new(int64(1))}
 		c.propose(0, &fsmpb.Command{Op: &fsmpb.Command_PutQuota{PutQuota: put}})
-		for _, queue := range []string{"jobs", otherQueues} {
+		for _, queue := range []string{"jobs", metrics.OtherQueues} {
 			c.createQueue(0, queue)
 			c.send(0, queue, "job")
 			got := c.propose(0, receiveCommand(queue, 1)).GetReceive()
@@ -69,13 +70,13 @@ func TestOldQueuesKeepTheirSeries(t *testing.T) {
 		c.createQueue(0, "billing.jobs")
 		time.Sleep(time.Second)
 		var all sync.WaitGroup
-		for i := range maxQueueSeries {
+		for i := range metrics.MaxQueueSeries {
 			all.Go(func() { c.createQueue(0, fmt.Sprint("ads.", i)) })
 		}
 		all.Wait()
 		time.Sleep(time.Second)
 		c.createQueue(0, "billing.new")
-		for _, queue := range []string{"billing.jobs", "ads.999", otherQueues} {
+		for _, queue := range []string{"billing.jobs", "ads.999", metrics.OtherQueues} {
 			if got := c.nodes[0].must(c.t, "queue_max_length", "queue="+queue); got != 1e6 {
 				c.t.Errorf("%s may hold %v messages, want those of one queue", queue, got)
 			}

@@ -13,14 +13,15 @@ import (
 	dto "github.com/prometheus/client_model/go"
 
 	"github.com/fastqueue/fastqueue/cluster/clusterpb"
+	"github.com/fastqueue/fastqueue/cluster/metrics"
 	"github.com/fastqueue/fastqueue/fsm"
 )
 
 // measured gives each node of a test cluster a registry of its own.
-func measured(c *Config) { c.Metrics = NewMetrics(prometheus.NewRegistry()) }
+func measured(c *Config) { c.Metrics = metrics.NewCounters(prometheus.NewRegistry()) }
 
 func (n *testNode) registry() *prometheus.Registry {
-	return n.config.Metrics.registry.(*prometheus.Registry)
+	return n.config.Metrics.Registry.(*prometheus.Registry)
 }
 
 // sample reads one value. For a histogram, append _count or _sum to its name. Labels have the form

@@ -40,7 +40,7 @@ func (n *Node) status(r *replica.Replica) *clusterpb.StatusResult {
 		WallMs: n.config.Wall().UnixMilli(), Draining: n.Draining(),
 		UptimeMs: time.Since(n.started).Milliseconds(), PlainHttp: n.config.PlainHTTP, Membership: n.membership(r),
 	}
-	s.DiskWriteP99Us = n.config.Metrics.replica.WriteP99().Microseconds()
+	s.DiskWriteP99Us = n.config.Metrics.Replica.WriteP99().Microseconds()
 	s.DiskWriteMedianUs, s.DiskSlow = r.WriteMedian().Microseconds(), n.diskSlow.Load()
 	s.ReadWaitPercent = r.ReadWaitPercent()
 	s.Unreachable, s.Lags = n.links.broken(), n.lags.Load()
@@ -210,7 +210,7 @@ func (n *Node) compareHash(own fsm.Hash) {
 	for _, others := range differ {
 		if own.Index > n.mismatchAt.Load() {
 			n.mismatchAt.Store(own.Index)
-			n.config.Metrics.hashMismatches.Inc()
+			n.config.Metrics.HashMismatches.Inc()
 		}
 		what := fmt.Sprintf("the state at log index %d differs from that of %d other members", own.Index, others)
 		if others >= 2 && agree == 0 {

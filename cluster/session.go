@@ -214,7 +214,7 @@ func (n *Node) retryNumbered(ctx context.Context, s *session, data []byte, toler
 		}, mayRetry)
 		s.end(t)
 		if result.GetReplayed() == fsmpb.Replayed_BY_SESSION && tries > 1 {
-			n.config.Metrics.retriesApplied.Inc()
+			n.config.Metrics.RetriesApplied.Inc()
 		}
 		switch code := result.GetError().GetCode(); {
 		case err != nil:
@@ -242,7 +242,7 @@ func (n *Node) retryUntilAnswered(ctx context.Context, command []byte, try attem
 			return nil, orUnknown(err, unknown)
 		}
 		if err.Unknown {
-			n.config.Metrics.retries.Inc()
+			n.config.Metrics.Retries.Inc()
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/fastqueue/fastqueue/cluster"
+	"github.com/fastqueue/fastqueue/cluster/metrics"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/node"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/relay"
@@ -28,7 +29,7 @@ type family struct{ help, labels string }
 func families(t *testing.T) map[string]family {
 	t.Helper()
 	registry := node.NewRegistry()
-	cluster.New(cluster.Config{Metrics: cluster.NewMetrics(registry)})
+	cluster.New(cluster.Config{Metrics: metrics.NewCounters(registry)})
 	httpd.NewMetrics(registry)
 	descs := make(chan *prometheus.Desc)
 	go func() {

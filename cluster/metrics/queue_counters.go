@@ -1,4 +1,4 @@
-package cluster
+package metrics
 
 import (
 	"sync"
@@ -9,7 +9,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/history"
 )
 
-// queueCounters reports the counters of queues. A plain sum for otherQueues would fall when a queue
+// queueCounters reports the counters of queues. A plain sum for OtherQueues would fall when a queue
 // leaves it, and Prometheus would then count the whole rest again. So those counters start at 0,
 // and grow by what their queues have counted since the previous scrape.
 type queueCounters struct {
@@ -53,7 +53,7 @@ func (c *queueCounters) addToOthers(q *fsmpb.QueueInfo, h *history.History) {
 
 func (c *queueCounters) showOthers(out chan<- prometheus.Metric) {
 	for d, value := range c.others {
-		out <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, value, otherQueues)
+		out <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, value, OtherQueues)
 	}
 }
 

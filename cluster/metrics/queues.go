@@ -1,7 +1,8 @@
-package cluster
+package metrics
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -12,22 +13,25 @@ import (
 )
 
 const (
-	// maxQueueSeries limits the queues with their own series. The others are added up, because a
+	// MaxQueueSeries limits the queues with their own series. The others are added up, because a
 	// monitoring system stores all names forever. See chooseQueues.
-	maxQueueSeries = 1_000
-	otherQueues    = "_other"
-	queuePage      = 1_000 // queues per read
+	MaxQueueSeries = 1_000
+	// OtherQueues is the name in the series that add up the queues without their own.
+	OtherQueues = "_other"
+
+	queuePage = 1_000 // queues per read
 )
 
-// queueCollector reads the queue metrics from this node's copy of the state. Only the leader knows
-// the long polls and the tasks.
-type queueCollector struct {
-	descriptions
-	config      *Config
-	replica     func() *replica.Replica
-	hasCaughtUp func() bool
-	match       func(queue string) bool // nil: all
-	counters    queueCounters
+// QueueCollector reads the metrics of queues and quotas from a node's copy of the state. Only the
+// leader knows the long polls and the tasks.
+type QueueCollector struct {
+	Standby     bool
+	Replica     func() *replica.Replica // returns nil until the node is a member
+	HasCaughtUp func() bool             // reports whether the node has reached the leader since its start
+	Wall        func() time.Time        // returns the time of this machine's clock
+	Match       func(queue string) bool // nil: all queues, and the quotas
+
+	counters queueCounters
 }
 
 var (
@@ -82,12 +86,6 @@ var (
 		"1 if ready jobs of the queue wait for its limiter, otherwise 0. Members only.", "queue", "limiter")
 )
 
-// QueueMetrics returns the metrics of the queues whose names match. The limit on series applies to
-// them only, so every queue can be monitored.
-func (n *Node) QueueMetrics(match func(queue string) bool) prometheus.Collector {
-	return &queueCollector{descriptions: queueDescs, config: &n.config, replica: n.replica.Load, hasCaughtUp: n.caughtUp.Load, match: match}
-}
-
 // queueSum holds the values of one queue or the sum of several.
 type queueSum struct {
 	delayed, ready, leased, dead, maxLength, longPolls, finished, waiting uint64
@@ -128,11 +126,14 @@ func (s *queueSum) add(q *fsmpb.QueueInfo, longPolls int, clusterPaused bool) {
 	s.hasNotices = s.hasNotices || hasNotices(q)
 }
 
+// Describe implements prometheus.Collector.
+func (c *QueueCollector) Describe(out chan<- *prometheus.Desc) { queueDescs.describe(out) }
+
 // Collect implements prometheus.Collector.
-func (c *queueCollector) Collect(out chan<- prometheus.Metric) {
-	r := c.replica()
+func (c *QueueCollector) Collect(out chan<- prometheus.Metric) {
+	r := c.Replica()
 	// Old numbers would cause alerts. A standby can lag, and after a crash a node begins with the state of its last flush.
-	if r == nil || c.config.Standby || !c.hasCaughtUp() && r.Leadership() == nil {
+	if r == nil || c.Standby || !c.HasCaughtUp() && r.Leadership() == nil {
 		return
 	}
 	c.counters.beginScrape()
@@ -142,17 +143,17 @@ func (c *queueCollector) Collect(out chan<- prometheus.Metric) {
 	if l := r.Leadership(); l != nil {
 		waiting, leads = l.LongPolls(), true
 		for queue, idle := range l.TasksWithoutProgress() {
-			if c.match == nil || c.match(queue) {
+			if c.Match == nil || c.Match(queue) {
 				gauge(out, descQueueTaskIdle, idle.Seconds(), queue)
 			}
 		}
 	}
 	for queue, failing := range r.FSM().FailingSchedules() {
-		if c.match == nil || c.match(queue) {
+		if c.Match == nil || c.Match(queue) {
 			gauge(out, descQueueSchedules, float64(failing), queue)
 		}
 	}
-	if c.match == nil {
+	if c.Match == nil {
 		showQuotas(out, r.FSM().Quotas())
 	}
 	empty := queueSum{}
@@ -160,7 +161,7 @@ func (c *queueCollector) Collect(out chan<- prometheus.Metric) {
 	v := r.FSM().View()
 	defer v.Close()
 	for skip, count := range v.SkippingSchedules() {
-		if c.match == nil || c.match(skip.Queue) {
+		if c.Match == nil || c.Match(skip.Queue) {
 			gauge(out, descQueueSkipping, float64(count), skip.Queue, skip.Cause)
 		}
 	}
@@ -180,9 +181,9 @@ func (c *queueCollector) Collect(out chan<- prometheus.Metric) {
 		summed++
 	})
 	if summed > 0 {
-		c.show(out, otherQueues, others, leads)
+		c.show(out, OtherQueues, others, leads)
 	}
-	if summed > 0 && c.match == nil { // a collector for a pattern serves one scrape, so it sees no increase
+	if summed > 0 && c.Match == nil { // a collector for a pattern serves one scrape, so it sees no increase
 		c.counters.showOthers(out)
 	}
 	now := r.Now()
@@ -194,7 +195,7 @@ func (c *queueCollector) Collect(out chan<- prometheus.Metric) {
 	}
 }
 
-func (c *queueCollector) show(out chan<- prometheus.Metric, queue string, s queueSum, leads bool) {
+func (c *QueueCollector) show(out chan<- prometheus.Metric, queue string, s queueSum, leads bool) {
 	gauge(out, descQueueMessages, float64(s.ready), queue, "ready")
 	gauge(out, descQueueMessages, float64(s.leased), queue, "leased")
 	gauge(out, descQueueMessages, float64(s.delayed), queue, "delayed")
@@ -213,7 +214,7 @@ func (c *queueCollector) show(out chan<- prometheus.Metric, queue string, s queu
 	gauge(out, descQueueBytes, float64(s.openBytes), queue, "open")
 	gauge(out, descQueueBytes, float64(s.finishedBytes), queue, "finished")
 	if s.firstScheduleMs != 0 {
-		gauge(out, descQueueDueSchedule, secondsSince(s.firstScheduleMs, c.config.Wall()), queue)
+		gauge(out, descQueueDueSchedule, secondsSince(s.firstScheduleMs, c.Wall()), queue)
 	}
 	if s.hasNotices {
 		gauge(out, descQueuePendingNotices, float64(s.pendingNotices), queue)
@@ -224,11 +225,11 @@ func (c *queueCollector) show(out chan<- prometheus.Metric, queue string, s queu
 }
 
 // age returns the age in seconds of the oldest ready message.
-func (c *queueCollector) age(v *fsm.View, q *fsmpb.QueueInfo) float64 {
+func (c *QueueCollector) age(v *fsm.View, q *fsmpb.QueueInfo) float64 {
 	if q.GetReady()+q.GetLeased()+q.GetDelayed()+q.GetDead() == 0 {
 		return 0
 	}
-	return secondsSince(v.Queue(q.GetName()).GetOldestMs(), c.config.Wall())
+	return secondsSince(v.Queue(q.GetName()).GetOldestMs(), c.Wall())
 }
 
 // secondsSince returns the age of a time, or 0 if ms is 0.
@@ -237,4 +238,59 @@ func secondsSince(ms int64, now time.Time) float64 {
 		return 0
 	}
 	return max(0, now.Sub(time.UnixMilli(ms)).Seconds())
+}
+
+// chooseQueues passes each matching queue either to show, if it gets its own series, or to sum.
+// The first MaxQueueSeries by name get series. So do as many of the oldest, because otherwise one
+// team's new queues could switch off the alerts of all teams that follow in the alphabet.
+func (c *QueueCollector) chooseQueues(v *fsm.View, show, sum func(*fsmpb.QueueInfo)) {
+	var oldest []*fsmpb.QueueInfo
+	shown := map[string]bool{}
+	passOn := func(queues []*fsmpb.QueueInfo, to func(*fsmpb.QueueInfo)) {
+		for _, q := range queues {
+			if !shown[q.Name] {
+				to(q)
+			}
+		}
+	}
+	for after, more := "", true; more; {
+		var page []*fsmpb.QueueInfo
+		page, more = v.Queues(&fsmpb.ListQueues{After: after, Limit: queuePage})
+		for _, q := range page {
+			after = q.Name
+			switch {
+			case c.Match != nil && !c.Match(q.Name):
+				continue
+			case q.Name == OtherQueues: // queues may have this name too
+				sum(q)
+				continue
+			case len(shown) < MaxQueueSeries:
+				shown[q.Name] = true
+				show(q)
+			}
+			oldest = append(oldest, q)
+		}
+		if len(oldest) > MaxQueueSeries {
+			slices.SortFunc(oldest, func(a, b *fsmpb.QueueInfo) int {
+				return cmp.Or(cmp.Compare(a.CreatedMs, b.CreatedMs), cmp.Compare(a.Name, b.Name))
+			})
+			passOn(oldest[MaxQueueSeries:], sum)
+			oldest = oldest[:MaxQueueSeries]
+		}
+	}
+	passOn(oldest, show)
+}
+
+// showLimiter adds the series that only limiters and their members have.
+func showLimiter(out chan<- prometheus.Metric, q *fsmpb.QueueInfo) {
+	state := q.GetLimiter()
+	if q.GetSettings().GetLimiter() != 0 {
+		gauge(out, descLimiterJobs, float64(state.GetReady()), q.Name, "ready")
+		gauge(out, descLimiterJobs, float64(state.GetLeased()), q.Name, "leased")
+		gauge(out, descLimiterAtLimit, boolValue(state.GetLimit() != ""), q.Name)
+	}
+	if limiter := q.GetSettings().GetLimitedBy(); limiter != "" {
+		waits := state.GetLimit() != "" || state.GetWaitingGroups() > 0
+		gauge(out, descQueueWaitsForLimiter, boolValue(waits), q.Name, limiter)
+	}
 }

@@ -1,55 +1,46 @@
-package cluster
+package metrics
 
 import (
 	"time"
 
-	"github.com/fastqueue/fastqueue/cluster/replica"
-
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"github.com/fastqueue/fastqueue/cluster/replica"
 )
 
-// Metrics are the counters and histograms of one node. Gauges are read on demand by nodeCollector
-// and queueCollector. docs/metrics.md describes all metrics.
-type Metrics struct {
-	registry prometheus.Registerer // may be nil
-	replica  *replica.Metrics
+// NodeCollector reads the gauges of a node on demand. It needs no leader. It omits unknown values,
+// so that alerts do not mistake them for 0.
+type NodeCollector struct {
+	Standby      bool
+	Replica      func() *replica.Replica // returns nil until the node is a member
+	IsReady      func() bool
+	Health       func() Health
+	ForeignPeers func() []string // returns the addresses at which another cluster responds
 
-	hashMismatches          prometheus.Counter
-	forwarded               prometheus.Counter
-	retries, retriesApplied prometheus.Counter
+	// Disk returns the bytes that are free, the bytes that should stay free, and whether the disk is low.
+	Disk func() (free, reserve uint64, low bool, err error)
+
+	BackupInterval time.Duration // 0: the node has no schedule for backups
+	LastBackupMs   func() int64  // returns the planned time of the newest scheduled backup, or 0
 }
 
-// NewMetrics registers the metrics of one node. registry may be nil.
-func NewMetrics(registry prometheus.Registerer) *Metrics {
-	counter := func(name, help string) prometheus.Counter {
-		return promauto.With(registry).NewCounter(prometheus.CounterOpts{Name: "fastqueue_" + name, Help: help})
-	}
-	return &Metrics{
-		registry: registry, replica: replica.NewMetrics(registry),
-		hashMismatches: counter("state_hash_mismatch_total",
-			"Log indexes at which the state of this node differed from that of another member. Must stay 0."),
-		forwarded: counter("forwarded_requests_total",
-			"Requests that this node forwarded to the leader, including retries."),
-		retries: counter("command_retries_total",
-			"Commands sent again because the outcome of the first attempt was unknown."),
-		retriesApplied: counter("command_retries_already_applied_total",
-			"Retried commands that an earlier attempt had already applied."),
-	}
+// Health is the cluster as the node sees it.
+type Health struct {
+	Members          []Member
+	WritesStalled    bool
+	FailureTolerance int // voters that can still fail before writes stop
 }
 
-// nodeCollector reads the gauges of this node on demand. It needs no leader. It omits unknown
-// values, so that alerts do not mistake them for 0.
-type nodeCollector struct {
-	descriptions
-	config                 *Config
-	replica                func() *replica.Replica
-	id                     func() string
-	view                   func() View
-	notReady, foreignPeers func() []string
-	lastDisk               func() *diskSpace
-	readDisk               func() (diskSpace, error)
-	lastBackupMs           func() int64
+// Member is what the metrics show of one member. cluster.MemberView explains the fields.
+type Member struct {
+	Name               string
+	IsSelf             bool // the member is the node that reports the metrics
+	Voter, Standby, Up bool
+	DiskSlow, Damaged  bool
+	Lag                uint64
+	LagSeconds         float64
+	LastContactMs      int64
+	ClockDifferenceMs  int64
 }
 
 var (
@@ -91,46 +82,19 @@ var (
 	descBackupInterval = nodeDescs.add("backup_interval_seconds", "Time between two scheduled backups (--backup-every). Only with --backup-to.")
 )
 
-// descriptions lists the metrics of a collector. Only the initialization of the package adds any.
-type descriptions []*prometheus.Desc
-
-var nodeDescs, queueDescs descriptions
-
-func (all *descriptions) add(name, help string, labels ...string) *prometheus.Desc {
-	d := prometheus.NewDesc("fastqueue_"+name, help, labels, nil)
-	*all = append(*all, d)
-	return d
-}
-
 // Describe implements prometheus.Collector.
-func (all *descriptions) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range *all {
-		out <- d
-	}
-}
-
-// gauge sends one value.
-func gauge(out chan<- prometheus.Metric, d *prometheus.Desc, value float64, labels ...string) {
-	out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, labels...)
-}
-
-func boolValue(yes bool) float64 {
-	if yes {
-		return 1
-	}
-	return 0
-}
+func (c *NodeCollector) Describe(out chan<- *prometheus.Desc) { nodeDescs.describe(out) }
 
 // Collect implements prometheus.Collector.
-func (c *nodeCollector) Collect(out chan<- prometheus.Metric) {
-	gauge(out, descReady, boolValue(len(c.notReady()) == 0))
-	gauge(out, descIsStandby, boolValue(c.config.Standby))
+func (c *NodeCollector) Collect(out chan<- prometheus.Metric) {
+	gauge(out, descReady, boolValue(c.IsReady()))
+	gauge(out, descIsStandby, boolValue(c.Standby))
 	c.collectDisk(out)
-	if s := c.config.Backups; s.To != nil {
-		gauge(out, descLastBackup, float64(c.lastBackupMs()/1000))
-		gauge(out, descBackupInterval, s.Every.Seconds())
+	if c.BackupInterval > 0 {
+		gauge(out, descLastBackup, float64(c.LastBackupMs()/1000))
+		gauge(out, descBackupInterval, c.BackupInterval.Seconds())
 	}
-	r := c.replica()
+	r := c.Replica()
 	if r == nil {
 		gauge(out, descIsLeader, 0)
 		gauge(out, descHasLeader, 0)
@@ -144,7 +108,7 @@ func (c *nodeCollector) Collect(out chan<- prometheus.Metric) {
 	gauge(out, descWrittenIndex, float64(r.WrittenIndex()))
 	gauge(out, descTimeAhead, r.TimeAhead().Seconds())
 	gauge(out, descPaused, boolValue(r.FSM().Paused()))
-	gauge(out, descForeignPeers, float64(len(c.foreignPeers())))
+	gauge(out, descForeignPeers, float64(len(c.ForeignPeers())))
 	pending := 0
 	if l := r.Leadership(); l != nil {
 		pending = l.Pending()
@@ -163,34 +127,31 @@ func (c *nodeCollector) Collect(out chan<- prometheus.Metric) {
 }
 
 // collectDisk also works before the node has started.
-func (c *nodeCollector) collectDisk(out chan<- prometheus.Metric) {
-	d := *c.lastDisk()
-	if d == (diskSpace{}) {
-		var err error
-		if d, err = c.readDisk(); err != nil {
-			return
-		}
+func (c *NodeCollector) collectDisk(out chan<- prometheus.Metric) {
+	free, reserve, low, err := c.Disk()
+	if err != nil {
+		return
 	}
-	gauge(out, descDiskFree, float64(d.free))
-	gauge(out, descDiskReserve, float64(d.reserve))
-	gauge(out, descDiskLow, boolValue(d.low))
+	gauge(out, descDiskFree, float64(free))
+	gauge(out, descDiskReserve, float64(reserve))
+	gauge(out, descDiskLow, boolValue(low))
 }
 
 // collectMembers reports the other members by name. If a name has two incarnations, it reports the
 // one that responded last.
-func (c *nodeCollector) collectMembers(out chan<- prometheus.Metric) {
+func (c *NodeCollector) collectMembers(out chan<- prometheus.Metric) {
 	voters, up := 0, 0
-	peers := map[string]MemberView{}
-	own, view := c.id(), c.view()
-	gauge(out, descStalled, boolValue(view.WritesStalled()))
-	for _, m := range view.Members {
+	peers := map[string]Member{}
+	health := c.Health()
+	gauge(out, descStalled, boolValue(health.WritesStalled))
+	for _, m := range health.Members {
 		if m.Voter {
 			voters++
 			if m.Up {
 				up++
 			}
 		}
-		if m.ID == own {
+		if m.IsSelf {
 			gauge(out, descDiskSlow, boolValue(m.DiskSlow))
 			gauge(out, descDamaged, boolValue(m.Damaged))
 			continue
@@ -215,5 +176,5 @@ func (c *nodeCollector) collectMembers(out chan<- prometheus.Metric) {
 	}
 	gauge(out, descVoters, float64(voters))
 	gauge(out, descVotersUp, float64(up))
-	gauge(out, descTolerance, float64(view.FailureTolerance()))
+	gauge(out, descTolerance, float64(health.FailureTolerance))
 }
