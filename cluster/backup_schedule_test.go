@@ -17,6 +17,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/fastqueue/fastqueue/cluster/archive"
+	"github.com/fastqueue/fastqueue/cluster/backup"
 )
 
 // countingArchive counts the backups that nodes write.
@@ -45,7 +46,7 @@ func TestScheduledBackups(t *testing.T) {
 				if !shared {
 					to = filepath.Join(dir, c.NodeName)
 				}
-				c.Backups = BackupSchedule{To: countingArchive{archive.Directory(to), &writes}, Every: time.Minute, Keep: 2}
+				c.Backups = backup.Schedule{To: countingArchive{archive.Directory(to), &writes}, Every: time.Minute, Keep: 2}
 			}
 			virtual(t, "wal", 3, change, func(c *virtualCluster) {
 				t := c.t
@@ -78,7 +79,7 @@ func TestScheduledBackupWaitsForMissedEntries(t *testing.T) {
 	returned := false
 	change := func(c *Config) {
 		if returned {
-			c.Backups = BackupSchedule{To: archive.Directory(dir), Every: time.Minute, Keep: 100}
+			c.Backups = backup.Schedule{To: archive.Directory(dir), Every: time.Minute, Keep: 100}
 		}
 	}
 	virtual(t, "wal", 3, change, func(c *virtualCluster) {
@@ -131,7 +132,7 @@ func TestClustersLeaveEachOthersBackupsAlone(t *testing.T) {
 	want := map[string][]uint64{}
 	for _, run := range []struct{ keep, messages int }{{3, 1}, {2, 0}} {
 		change := func(c *Config) {
-			c.Backups = BackupSchedule{To: archive.Directory(dir), Every: time.Minute, Keep: run.keep}
+			c.Backups = backup.Schedule{To: archive.Directory(dir), Every: time.Minute, Keep: run.keep}
 		}
 		virtual(t, "wal", 1, change, func(c *virtualCluster) {
 			c.createQueue(0, "q")
@@ -156,7 +157,7 @@ func TestRetentionOfBackupsWithoutAClusterInTheirNames(t *testing.T) {
 	upgraded := false
 	change := func(c *Config) {
 		if upgraded {
-			c.Backups = BackupSchedule{To: archive.Directory(dir), Every: time.Hour, Keep: 2}
+			c.Backups = backup.Schedule{To: archive.Directory(dir), Every: time.Hour, Keep: 2}
 		}
 	}
 	virtual(t, "wal", 1, change, func(c *virtualCluster) {
@@ -182,37 +183,6 @@ func TestRetentionOfBackupsWithoutAClusterInTheirNames(t *testing.T) {
 	})
 }
 
-func TestRetentionCountsPlannedTimes(t *testing.T) {
-	at := func(hour int64, encrypted bool) archive.Backup {
-		return archive.NewBackup("aa", time.Unix(hour*3600, 0), encrypted, 1)
-	}
-	stored := []archive.Backup{at(1, false), at(2, false), at(3, false), at(3, true)}
-	for keep, want := range map[int]int{1: 2, 2: 1, 3: 0, 4: 0} {
-		if got := surplus(stored, keep); !slices.Equal(got, stored[:want]) {
-			t.Errorf("to keep %d, the node deletes %v", keep, got)
-		}
-	}
-}
-
-func TestDailyBackupsOutlastFrequentOnes(t *testing.T) {
-	var stored []archive.Backup
-	for hour := 20; hour < 4*24; hour++ {
-		if hour/24 == 2 { // a day without backups
-			continue
-		}
-		stored = append(stored, archive.NewBackup("aa", time.Unix(int64(hour)*3600, 0), false, 1))
-		old := withoutDaily(surplus(stored, 2), stored, 2)
-		stored = slices.DeleteFunc(stored, func(b archive.Backup) bool { return slices.Contains(old, b) })
-	}
-	var hours []int64
-	for _, b := range stored {
-		hours = append(hours, b.Planned.Unix()/3600)
-	}
-	if want := []int64{24, 72, 94, 95}; !slices.Equal(hours, want) {
-		t.Errorf("the backups of the hours %v are left, want %v", hours, want)
-	}
-}
-
 // hangingArchive takes 90 seconds for a write that fails.
 type hangingArchive struct{ archive.Archive }
 
@@ -231,7 +201,7 @@ func TestLogReportsEachBackupThatHangsOrFails(t *testing.T) {
 	dir := t.TempDir()
 	change := func(c *Config) {
 		c.Logger = hclog.New(&hclog.LoggerOptions{Level: hclog.Warn, Output: &log, Mutex: &mu})
-		c.Backups = BackupSchedule{To: hangingArchive{archive.Directory(dir)}, Every: time.Minute, Keep: 1}
+		c.Backups = backup.Schedule{To: hangingArchive{archive.Directory(dir)}, Every: time.Minute, Keep: 1}
 	}
 	virtual(t, "wal", 1, change, func(c *virtualCluster) {
 		time.Sleep(200 * time.Second)

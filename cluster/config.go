@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/fastqueue/fastqueue/cluster/backup"
 	"github.com/fastqueue/fastqueue/cluster/logstore"
 	"github.com/fastqueue/fastqueue/cluster/metrics"
 	"github.com/fastqueue/fastqueue/cluster/replica"
@@ -40,7 +41,7 @@ type Config struct {
 	LevelDelay       time.Duration
 	DrainTime        time.Duration     // how long the node sends its clients away before it is removed
 	Metrics          *metrics.Counters // no other node may share them; may be nil
-	Backups          BackupSchedule
+	Backups          backup.Schedule
 	Memory           memory.Limit // of the process; 0: none
 
 	Exit    func(code int, reason string)                           // ends the process; returns only in tests

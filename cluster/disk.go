@@ -93,17 +93,17 @@ func (n *Node) WaitForDiskSpace(ctx context.Context) error {
 		}
 		if d.free >= need {
 			if waited {
-				n.log.Info("enough disk space is free again", "free", formatBytes(d.free))
+				n.log.Info("enough disk space is free again", "free", pressure.FormatBytes(d.free))
 				n.setStartupReason("the node is starting")
 			}
 			return nil
 		}
 		if !waited {
-			n.log.Warn("not enough free disk space to start; waiting", "directory", n.config.DataDir, "free", formatBytes(d.free), "needed", formatBytes(need))
+			n.log.Warn("not enough free disk space to start; waiting", "directory", n.config.DataDir, "free", pressure.FormatBytes(d.free), "needed", pressure.FormatBytes(need))
 		}
 		n.mu.Lock() // setStartupReason would log every change of the number
 		n.reason = fmt.Sprintf("disk_full: the disk of %s has %s free, and the node needs %s to start; free some space or lower --disk-reserve, and the node continues by itself",
-			n.config.DataDir, formatBytes(d.free), formatBytes(need))
+			n.config.DataDir, pressure.FormatBytes(d.free), pressure.FormatBytes(need))
 		n.mu.Unlock()
 		select {
 		case <-ticker.C:
@@ -143,9 +143,9 @@ func (n *Node) sampleDisk() {
 	switch {
 	case d.low && !before.low:
 		n.log.Warn("the disk is low; the cluster rejects sends when this is true for most voters", "directory", n.config.DataDir,
-			"free", formatBytes(d.free), "reserve", formatBytes(d.reserve))
+			"free", pressure.FormatBytes(d.free), "reserve", pressure.FormatBytes(d.reserve))
 	case !d.low && before.low:
-		n.log.Warn("the disk has enough free space again", "directory", n.config.DataDir, "free", formatBytes(d.free), "reserve", formatBytes(d.reserve))
+		n.log.Warn("the disk has enough free space again", "directory", n.config.DataDir, "free", pressure.FormatBytes(d.free), "reserve", pressure.FormatBytes(d.reserve))
 	}
 	r := n.replica.Load()
 	voters, low := n.countLowDisks(r)
@@ -189,17 +189,4 @@ func (d DiskReserve) of(total uint64) uint64 {
 		d = DiskReserve{Bytes: defaultReserveBytes, Percent: defaultReservePercent}
 	}
 	return max(d.Bytes, uint64(d.Percent/100*float64(total)))
-}
-
-// formatBytes formats a size for log messages and errors.
-func formatBytes(n uint64) string {
-	switch {
-	case n >= 10<<30:
-		return fmt.Sprintf("%d GiB", n>>30)
-	case n >= 1<<30:
-		return fmt.Sprintf("%.1f GiB", float64(n)/(1<<30))
-	case n >= 1<<20:
-		return fmt.Sprintf("%d MiB", n>>20)
-	}
-	return fmt.Sprintf("%d KiB", n>>10)
 }

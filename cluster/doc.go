@@ -43,16 +43,16 @@
 //     write_health.go tells whether writes succeed, state_check.go looks for damaged files, and
 //     twin.go and move.go stop the copy of a running node.
 //   - Disk: reclaim.go and trim.go free space, and disk_pressure.go rejects writes when that fails.
-//   - Backups: backup*.go writes them. restore.go writes the data directory of a new cluster, and
-//     restore_rehearsal.go tries its timers on a copy.
+//   - Restores: restore.go writes the data directory of a new cluster, and restore_rehearsal.go
+//     tries its timers on a copy.
 //   - Tests of users: test_node.go skips time.
 //
-// Package archive stores backups, cron computes planned times, and clusterpb has the protobuf
-// messages between nodes.
+// Package metrics has the node's metrics, backup writes backups, and archive stores them. Package
+// cron computes planned times, and clusterpb has the protobuf messages between nodes.
 //
 // # Ownership
 //
 // The mutex of a Node protects its mutable fields. The replica is set once, when the node becomes a member.
-// merger, backupWriter and workerLister own their state. Like the collectors of metrics, they reach
+// merger, backup.Writer and workerLister own their state. Like the collectors of metrics, they reach
 // the node only through the functions that it passes to them.
 package cluster

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/fastqueue/fastqueue/cluster/backup"
 	"github.com/fastqueue/fastqueue/cluster/clusterpb"
 	"github.com/fastqueue/fastqueue/cluster/replica"
 	"github.com/fastqueue/fastqueue/fsm"
@@ -34,8 +35,8 @@ const (
 	CodeTargetStopping  = "majority_at_risk.target_stopping"
 	CodeTargetDiskLow   = "majority_at_risk.target_disk_low" // in MiB
 	CodeTargetDamaged   = "majority_at_risk.target_damaged"
-	CodeBackupRunning   = "busy.backup"
-	CodeDamaged         = "busy.damaged"
+	CodeBackupRunning   = backup.CodeRunning
+	CodeDamaged         = backup.CodeDamaged
 	CodeNoTestClock     = "no_test_clock"
 	CodeAdvanceTimeout  = "advance_timeout"
 	CodeAdvanceRunning  = "busy.advance"

@@ -30,7 +30,7 @@ func (n *Node) nodeMetrics() prometheus.Collector {
 		},
 	}
 	if s := n.config.Backups; s.To != nil {
-		c.BackupInterval, c.LastBackupMs = s.Every, n.backups.last.Load
+		c.BackupInterval, c.LastBackupMs = s.Every, n.backups.LastPlannedMs
 	}
 	return c
 }

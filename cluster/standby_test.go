@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/fastqueue/fastqueue/cluster/archive"
+	"github.com/fastqueue/fastqueue/cluster/backup"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
@@ -275,7 +276,7 @@ func TestStandbyWritesBackups(t *testing.T) {
 	dir := t.TempDir()
 	withStandby(t, func(c *Config) {
 		if c.Standby {
-			c.Backups = BackupSchedule{To: archive.Directory(dir), Every: 5 * time.Second, Keep: 2, Daily: 1}
+			c.Backups = backup.Schedule{To: archive.Directory(dir), Every: 5 * time.Second, Keep: 2, Daily: 1}
 		}
 	}, func(c *virtualCluster) {
 		c.send(0, "q", "job")

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/cluster"
+	"github.com/fastqueue/fastqueue/cluster/backup"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/history"
@@ -170,15 +171,15 @@ func (n *fakeNode) RemoveMember(_ context.Context, name string) error {
 }
 
 // Backup implements Node. There is one backup at a time.
-func (n *fakeNode) Backup(_ context.Context, index uint64) (cluster.Backup, error) {
+func (n *fakeNode) Backup(_ context.Context, index uint64) (backup.Stream, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.backup != nil {
-		return cluster.Backup{}, &fsm.Error{Code: cluster.CodeBackupRunning}
+		return backup.Stream{}, &fsm.Error{Code: cluster.CodeBackupRunning}
 	}
 	text := cmp.Or(n.backupText, fmt.Sprintf("backup of entry %d", index))
 	n.backup = &fakeBackup{Reader: strings.NewReader(text), node: n}
-	return cluster.Backup{ReadCloser: n.backup, Size: n.backup.Size()}, nil
+	return backup.Stream{ReadCloser: n.backup, Size: n.backup.Size()}, nil
 }
 
 type fakeBackup struct {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/cluster"
+	"github.com/fastqueue/fastqueue/cluster/backup"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/history"
 	"github.com/fastqueue/fastqueue/httpd/internal/api"
@@ -264,7 +265,7 @@ type Node interface {
 	// chooses the most up-to-date voter.
 	TransferLeadership(ctx context.Context, name string) (leader string, err error)
 	// Backup returns a backup of the node's state with the entry at index.
-	Backup(ctx context.Context, index uint64) (cluster.Backup, error)
+	Backup(ctx context.Context, index uint64) (backup.Stream, error)
 	// WaitTime returns how long a receive without its own wait time waits for a message.
 	WaitTime(queue string) time.Duration
 	// Now returns the time of this node. It is never behind the clock of the node's state.

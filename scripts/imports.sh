@@ -30,6 +30,15 @@ go list -f '{{$p := .ImportPath}}{{range .Imports}}{{$p}} {{.}}{{"\n"}}{{end}}' 
       commands["node"] = "relay"
       commands["dev"] = "node relay"
 
+      # package below cluster -> the others there that it may import; none may import cluster itself
+      below["clusterpb"] = below["cron"] = below["logstore"] = ""
+      below["internal/pressure"] = below["internal/probe"] = below["internal/turns"] = ""
+      below["archive"] = "logstore"
+      below["transport"] = "clusterpb internal/turns"
+      below["replica"] = "clusterpb cron internal/turns logstore transport"
+      below["backup"] = "archive internal/pressure replica"
+      below["metrics"] = "replica"
+
       # package below httpd/internal -> the others below httpd that it may import
       parts["apierror"] = parts["cert"] = parts["quota"] = parts["sample"] = parts["streamtest"] = parts["traffic"] = ""
       parts["decode"] = "apierror"
@@ -73,6 +82,14 @@ go list -f '{{$p := .ImportPath}}{{range .Imports}}{{$p}} {{.}}{{"\n"}}{{end}}' 
         else if (index($2, module "/cmd/fastqueue/") == 1) {
           to = substr($2, length(module "/cmd/fastqueue/") + 1)
           if (index(" cli " commands[command] " ", " " to " ") == 0) reject($1 " must not import " $2)
+        }
+      }
+      if (from ~ "^cluster/") {
+        part = substr(from, length("cluster/") + 1)
+        if (!(part in below)) reject(from " has no rule in scripts/imports.sh")
+        else if (index($2, module "/cluster") == 1) {
+          to = $2 == module "/cluster" ? "cluster" : substr($2, length(module "/cluster/") + 1)
+          if (index(" " below[part] " ", " " to " ") == 0) reject($1 " must not import " $2)
         }
       }
       if (from ~ "^httpd/internal/") {

@@ -7,14 +7,14 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/spf13/pflag"
 
-	"github.com/fastqueue/fastqueue/cluster"
+	"github.com/fastqueue/fastqueue/cluster/backup"
 )
 
 // backupOptions are the flags of serve and join for scheduled backups.
 type backupOptions struct {
 	to         string
 	recipients []string
-	schedule   cluster.BackupSchedule // complete sets the rest
+	schedule   backup.Schedule // complete sets the rest
 }
 
 func (o *backupOptions) addFlags(f *pflag.FlagSet) {

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/fastqueue/fastqueue/cluster"
+	"github.com/fastqueue/fastqueue/cluster/backup"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/httpd/internal/api"
 )
@@ -50,7 +50,7 @@ func (h *Handlers) DownloadBackup(ctx context.Context, r *api.Request) (any, err
 }
 
 // Download is a response that is too large for the memory of the node.
-type Download struct{ cluster.Backup }
+type Download struct{ backup.Stream }
 
 // Send writes the response. If the client is too slow, the connection closes before the end.
 func (d Download) Send(w http.ResponseWriter, isHead bool, limit time.Duration) (err error) {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/cluster"
+	"github.com/fastqueue/fastqueue/cluster/backup"
 	"github.com/fastqueue/fastqueue/httpd/internal/api"
 	"github.com/fastqueue/fastqueue/httpd/internal/traffic"
 )
@@ -26,5 +27,5 @@ type Node interface {
 	ClusterNow(ctx context.Context) cluster.View
 	RemoveMember(ctx context.Context, name string) error
 	TransferLeadership(ctx context.Context, name string) (leader string, err error)
-	Backup(ctx context.Context, index uint64) (cluster.Backup, error)
+	Backup(ctx context.Context, index uint64) (backup.Stream, error)
 }

@@ -1,4 +1,4 @@
-package cluster
+package backup
 
 import (
 	"context"
@@ -11,13 +11,14 @@ import (
 	"filippo.io/age"
 
 	"github.com/fastqueue/fastqueue/cluster/archive"
+	"github.com/fastqueue/fastqueue/cluster/internal/pressure"
 	"github.com/fastqueue/fastqueue/cluster/replica"
 	"github.com/fastqueue/fastqueue/fsm"
 )
 
-// BackupSchedule says where and when a node stores backups. All nodes can have the same schedule: in
+// Schedule says where and when a node stores backups. All nodes can have the same schedule: in
 // a shared archive, the first one to start stores the backup.
-type BackupSchedule struct {
+type Schedule struct {
 	To    archive.Archive // nil: none
 	Every time.Duration
 	Keep  int // number of backups; older ones of this cluster are deleted
@@ -36,24 +37,24 @@ const (
 	slowBackup = time.Hour
 )
 
-// keepSchedule stores a backup for each planned time until ctx ends.
-func (w *backupWriter) keepSchedule(ctx context.Context, r *replica.Replica) {
-	s := w.config.Backups
+// KeepSchedule stores a backup for each planned time until ctx ends.
+func (w *Writer) KeepSchedule(ctx context.Context, r *replica.Replica) {
+	s := w.Schedule
 	leaderDelay := min(leaderBackupDelay, s.Every/10)
 	delay := rand.N(leaderDelay/2 + 1)
 	ticker := time.NewTicker(min(scheduleInterval, s.Every/100+time.Millisecond))
 	defer ticker.Stop()
 	var reported time.Time // planned time of the last backup whose failure is in the log
 	for {
-		planned := w.config.Wall().Truncate(s.Every)
+		planned := w.Wall().Truncate(s.Every)
 		wait := delay
 		if r.Leads() {
 			wait = leaderDelay
 		}
-		if w.last.Load() < planned.UnixMilli() && w.config.Wall().Sub(planned) >= wait && len(w.notFollowing()) == 0 {
+		if w.last.Load() < planned.UnixMilli() && w.Wall().Sub(planned) >= wait && w.IsFollowing() {
 			err := w.storeBackup(ctx, r.FSM(), planned)
 			if err != nil && ctx.Err() == nil && !reported.Equal(planned) {
-				w.log.Error("no scheduled backup; trying again every minute", "planned", planned.UTC(), "error", err)
+				w.Log.Error("no scheduled backup; trying again every minute", "planned", planned.UTC(), "error", err)
 				reported = planned
 			}
 		}
@@ -65,13 +66,17 @@ func (w *backupWriter) keepSchedule(ctx context.Context, r *replica.Replica) {
 	}
 }
 
+// LastPlannedMs returns the planned time of the newest scheduled backup, in milliseconds since
+// 1970, or 0.
+func (w *Writer) LastPlannedMs() int64 { return w.last.Load() }
+
 // storeBackup stores the backup for a planned time, unless another node has done it, and deletes old
 // ones.
-func (w *backupWriter) storeBackup(ctx context.Context, f *fsm.FSM, planned time.Time) error {
-	s := w.config.Backups
+func (w *Writer) storeBackup(ctx context.Context, f *fsm.FSM, planned time.Time) error {
+	s := w.Schedule
 	// Nothing can interrupt a call to a file system that hangs.
 	slow := time.AfterFunc(min(s.Every, slowBackup), func() {
-		w.log.Warn("a scheduled backup is still running, and the next one waits for it; check --backup-to", "planned", planned.UTC())
+		w.Log.Warn("a scheduled backup is still running, and the next one waits for it; check --backup-to", "planned", planned.UTC())
 	})
 	defer slow.Stop()
 	stored, err := archive.List(ctx, s.To)
@@ -79,13 +84,13 @@ func (w *backupWriter) storeBackup(ctx context.Context, f *fsm.FSM, planned time
 		return err
 	}
 	// Backups from a clock that was ahead do not count, or they would displace the current ones.
-	stored = slices.DeleteFunc(stored, func(b archive.Backup) bool { return b.ClusterID != w.clusterID() || b.Planned.After(planned) })
+	stored = slices.DeleteFunc(stored, func(b archive.Backup) bool { return b.ClusterID != w.ClusterID() || b.Planned.After(planned) })
 	if len(stored) == 0 || !stored[len(stored)-1].Planned.Equal(planned) {
 		b, err := w.writeBackup(ctx, f, planned)
 		if err != nil {
 			return err
 		}
-		w.log.Info("stored a backup", "planned", planned.UTC(), "size", formatBytes(uint64(b.Size)), "name", b.Name)
+		w.Log.Info("stored a backup", "planned", planned.UTC(), "size", pressure.FormatBytes(uint64(b.Size)), "name", b.Name)
 		stored = append(stored, b)
 	}
 	w.last.Store(planned.UnixMilli())
@@ -121,8 +126,8 @@ func withoutDaily(old, stored []archive.Backup, days int) []archive.Backup {
 	return slices.DeleteFunc(slices.Clone(old), func(b archive.Backup) bool { return slices.ContainsFunc(kept, b.Planned.Equal) })
 }
 
-func (w *backupWriter) writeBackup(ctx context.Context, f *fsm.FSM, planned time.Time) (b archive.Backup, err error) {
-	s := w.config.Backups
+func (w *Writer) writeBackup(ctx context.Context, f *fsm.FSM, planned time.Time) (b archive.Backup, err error) {
+	s := w.Schedule
 	current, err := w.currentBackup(ctx, f)
 	if err != nil {
 		return b, err
@@ -135,34 +140,34 @@ func (w *backupWriter) writeBackup(ctx context.Context, f *fsm.FSM, planned time
 	if err := w.checkArchiveSpace(size); err != nil {
 		return b, err
 	}
-	b = archive.NewBackup(w.clusterID(), planned, len(s.Recipients) > 0, size)
+	b = archive.NewBackup(w.ClusterID(), planned, len(s.Recipients) > 0, size)
 	return b, s.To.Write(ctx, b, content)
 }
 
 // currentBackup returns a backup with every write that was confirmed before the call. This node can lag far behind them.
-func (w *backupWriter) currentBackup(ctx context.Context, f *fsm.FSM) (Backup, error) {
+func (w *Writer) currentBackup(ctx context.Context, f *fsm.FSM) (Stream, error) {
 	ctx, cancel := context.WithTimeout(ctx, scheduleInterval)
 	defer cancel()
-	index, err := w.confirmedIndex(ctx)
+	index, err := w.ConfirmedIndex(ctx)
 	if err != nil {
-		return Backup{}, err
+		return Stream{}, err
 	}
-	return w.begin(ctx, f, index)
+	return w.Begin(ctx, f, index)
 }
 
 // checkArchiveSpace returns an error if a backup could fill the disk of a local archive, which can
 // also be the disk of the node.
-func (w *backupWriter) checkArchiveSpace(size int64) error {
-	dir, ok := w.config.Backups.To.(archive.Directory)
+func (w *Writer) checkArchiveSpace(size int64) error {
+	dir, ok := w.Schedule.To.(archive.Directory)
 	if !ok {
 		return nil
 	}
-	free, total, err := w.config.Disk(string(dir))
+	free, reserve, err := w.Disk(string(dir))
 	if err != nil {
 		return err
 	}
-	if need := uint64(size) + w.config.DiskReserve.of(total); free < need {
-		return fmt.Errorf("%s has %s free, and the backup needs %s with the reserve: free some space, or lower --backup-keep", dir, formatBytes(free), formatBytes(need))
+	if need := uint64(size) + reserve; free < need {
+		return fmt.Errorf("%s has %s free, and the backup needs %s with the reserve: free some space, or lower --backup-keep", dir, pressure.FormatBytes(free), pressure.FormatBytes(need))
 	}
 	return nil
 }
