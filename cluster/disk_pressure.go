@@ -60,12 +60,12 @@ func (n *Node) proposeUnderPressure(ctx context.Context, stage pressure.Stage, c
 	rejected := n.judgeWrites(stage, c.Principal, pressure.OfCommand(c))
 	// Workers create their queues when they start, and must learn that these exist.
 	if !rejected.Any() || n.FSM().HasQueue(c.GetCreateQueue().GetName()) {
-		return n.proposePaced(ctx, c)
+		return n.publishPace.propose(ctx, c)
 	}
 	if rejected.All() {
 		return nil, errDiskLow()
 	}
-	result, err := n.proposePaced(ctx, rejected.Command(c))
+	result, err := n.publishPace.propose(ctx, rejected.Command(c))
 	return rejected.Result(result), err
 }
 
@@ -115,7 +115,7 @@ func (n *Node) isConsumer(by *fsmpb.Principal, queue string) bool {
 func (n *Node) receiveNothing(ctx context.Context, c *fsmpb.Command, wait time.Duration) (*fsmpb.Result, error) {
 	empty := proto.CloneOf(c)
 	empty.GetReceiveMessage().Max = 0
-	result, err := n.receive(ctx, empty, 0)
+	result, err := n.leases.receive(ctx, empty, 0)
 	if err == nil && len(result.GetReceive().GetDeliveries()) == 0 { // a repeated receive gets its messages
 		select {
 		case <-time.After(min(wait, stoppedPoll)):

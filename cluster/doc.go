@@ -53,6 +53,6 @@
 // # Ownership
 //
 // The mutex of a Node protects its mutable fields. The replica is set once, when the node becomes a member.
-// merger, backup.Writer and workerLister own their state. Like the collectors of metrics, they reach
-// the node only through the functions that it passes to them.
+// merger, leaseGuard, publishPace, workerLister and backup.Writer own their state. Like the collectors
+// of metrics, they reach the node only through the functions that it passes to them.
 package cluster

@@ -54,7 +54,7 @@ func (n *Node) Handle(ctx context.Context, sender string, req *clusterpb.Request
 		}()
 		return
 	case *clusterpb.Request_Cancel:
-		n.cancelHeld(heldKey{ctx, op.Cancel})
+		n.held.cancel(heldKey{ctx, op.Cancel})
 		return
 	}
 	l := r.Leadership()
@@ -141,7 +141,7 @@ func (n *Node) handleReceive(stream context.Context, sender string, l *replica.L
 	}
 	release := func() {}
 	if wait > 0 {
-		release = n.hold(sender, heldKey{stream, req.Id}, func() { l.Cancel(x) })
+		release = n.held.hold(sender == n.directory.ID, heldKey{stream, req.Id}, func() { l.Cancel(x) })
 	}
 	x.Respond = func(result *fsmpb.Result, err *fsm.Error) {
 		release()
@@ -150,7 +150,7 @@ func (n *Node) handleReceive(stream context.Context, sender string, l *replica.L
 			respond(failed(err))
 			return
 		}
-		resp := &clusterpb.Response{Result: &clusterpb.Response_Receive{Receive: result}, Lease: n.measureLease(l, receive, result, arrived)}
+		resp := &clusterpb.Response{Result: &clusterpb.Response_Receive{Receive: result}, Lease: n.leases.measureLease(l, receive, result, arrived)}
 		resp.Level = n.Level()
 		if sender == n.directory.ID { // the cluster port does it for other members
 			n.fillMessages(resp)

@@ -74,7 +74,7 @@ func FuzzHandle(f *testing.F) {
 			return // has no response
 		}
 		if r.GetReceive().GetWaitMs() > 0 { // may be a long poll, so the client disconnects
-			n.cancelHeld(heldKey{ctx, r.Id})
+			n.held.cancel(heldKey{ctx, r.Id})
 		}
 		select {
 		case resp := <-answers:

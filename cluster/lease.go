@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync/atomic"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fastqueue/fastqueue/cluster/clusterpb"
@@ -50,25 +52,37 @@ type lateness struct {
 	extra   time.Duration // its delay in whole seconds, if the receive before it was late, too
 }
 
+// leaseGuard keeps messages with little of their lease left from reaching consumers, and returns
+// undelivered messages to their queues.
+type leaseGuard struct {
+	state       func() *fsm.FSM
+	receiveOnce func(context.Context, *fsmpb.Command, time.Duration) (*fsmpb.Result, Lease, error)
+	propose     func(context.Context, *fsmpb.Command) (*fsmpb.Result, error)
+	log         hclog.Logger
+	failures    *LogLimit
+
+	late atomic.Pointer[lateness] // nil: receives arrive in time
+}
+
 // receive returns only messages that have at least half of their lease left, and lastAttempts. It returns others to the queue, and
 // receives again. Receives with deletes must not wait.
-func (n *Node) receive(ctx context.Context, c *fsmpb.Command, wait time.Duration) (*fsmpb.Result, error) {
-	return n.receiveAfter(ctx, c, wait, n.late.Load())
+func (g *leaseGuard) receive(ctx context.Context, c *fsmpb.Command, wait time.Duration) (*fsmpb.Result, error) {
+	return g.receiveAfter(ctx, c, wait, g.late.Load())
 }
 
 // receiveAfter is receive after one that was late. late can be nil.
-func (n *Node) receiveAfter(ctx context.Context, c *fsmpb.Command, wait time.Duration, late *lateness) (*fsmpb.Result, error) {
+func (g *leaseGuard) receiveAfter(ctx context.Context, c *fsmpb.Command, wait time.Duration, late *lateness) (*fsmpb.Result, error) {
 	began := time.Now()
-	longer, extra := n.lengthen(c, late)
-	result, lease, err := n.receiveOnce(ctx, longer, wait)
+	longer, extra := g.lengthen(c, late)
+	result, lease, err := g.receiveOnce(ctx, longer, wait)
 	if err != nil || lease.Length == 0 {
 		return result, err
 	}
 	delay, received := lease.Age(), result.GetReceive()
-	last := n.lastAttempts(c.GetReceiveMessage(), received)
+	last := g.lastAttempts(c.GetReceiveMessage(), received)
 	if lease = (Lease{lease.Began.Add(extra), lease.Length - extra}); !lease.IsHalfOver() {
-		if latest := n.late.Load(); latest != nil && delay <= latest.allowed {
-			n.late.Store(nil)
+		if latest := g.late.Load(); latest != nil && delay <= latest.allowed {
+			g.late.Store(nil)
 		}
 		if into, ok := ctx.Value(leaseKey{}).(*Lease); ok && len(last) == 0 {
 			*into = lease
@@ -78,7 +92,7 @@ func (n *Node) receiveAfter(ctx context.Context, c *fsmpb.Command, wait time.Dur
 	if len(last) > 0 {
 		others := slices.DeleteFunc(slices.Clone(received.Deliveries), func(d *fsmpb.Delivery) bool { return slices.Contains(last, d) })
 		if received.Deliveries = last; len(others) > 0 {
-			n.returnMessages(&fsmpb.ReceiveResult{Queue: received.Queue, Repeatable: received.Repeatable, Deliveries: others})
+			g.returnMessages(&fsmpb.ReceiveResult{Queue: received.Queue, Repeatable: received.Repeatable, Deliveries: others})
 		}
 		return result, nil
 	}
@@ -86,23 +100,23 @@ func (n *Node) receiveAfter(ctx context.Context, c *fsmpb.Command, wait time.Dur
 	if late != nil {
 		next.extra = min(delay.Truncate(time.Second)+time.Second, maxLeaseExtra)
 	}
-	n.late.Store(next)
-	n.failures.Log(n.log.Warn, "messages return to their queue, because half of their lease was over when they reached this node",
+	g.late.Store(next)
+	g.failures.Log(g.log.Warn, "messages return to their queue, because half of their lease was over when they reached this node",
 		"request_id", requestID(ctx), "queue", c.GetReceiveMessage().GetQueue(), "seconds", delay.Seconds())
-	return n.receiveAgain(ctx, c, received, wait-time.Since(began), next)
+	return g.receiveAgain(ctx, c, received, wait-time.Since(began), next)
 }
 
 // receiveAgain returns the messages of a receive to their queue, and repeats the receive without
 // its deletes.
-func (n *Node) receiveAgain(
+func (g *leaseGuard) receiveAgain(
 	ctx context.Context, c *fsmpb.Command, received *fsmpb.ReceiveResult, wait time.Duration, late *lateness,
 ) (*fsmpb.Result, error) {
 	began := time.Now()
 	select {
-	case <-n.returnMessages(received):
+	case <-g.returnMessages(received):
 	case <-ctx.Done():
 	}
-	again, err := n.receiveAfter(ctx, withoutDeletes(c), wait-time.Since(began), late)
+	again, err := g.receiveAfter(ctx, withoutDeletes(c), wait-time.Since(began), late)
 	if deleted := received.DeleteErrors; len(deleted) > 0 {
 		if err != nil {
 			again = nil
@@ -117,11 +131,11 @@ func (n *Node) receiveAgain(
 
 // lastAttempts returns the messages that die when their lease expires. Their consumer gets them however late they are, because no other
 // one will. A pushed job does not die before its worker has confirmed it.
-func (n *Node) lastAttempts(c *fsmpb.ReceiveMessage, received *fsmpb.ReceiveResult) (last []*fsmpb.Delivery) {
+func (g *leaseGuard) lastAttempts(c *fsmpb.ReceiveMessage, received *fsmpb.ReceiveResult) (last []*fsmpb.Delivery) {
 	if c.Pushed {
 		return nil
 	}
-	limit := n.FSM().MaxAttempts(c.Queue)
+	limit := g.state().MaxAttempts(c.Queue)
 	for _, d := range received.Deliveries {
 		if limit > 0 && d.Count >= limit {
 			last = append(last, d)
@@ -131,11 +145,11 @@ func (n *Node) lastAttempts(c *fsmpb.ReceiveMessage, received *fsmpb.ReceiveResu
 }
 
 // lengthen adds the delay of a slow cluster to a lease that would otherwise never arrive in time.
-func (n *Node) lengthen(c *fsmpb.Command, late *lateness) (longer *fsmpb.Command, extra time.Duration) {
+func (g *leaseGuard) lengthen(c *fsmpb.Command, late *lateness) (longer *fsmpb.Command, extra time.Duration) {
 	if late == nil {
 		return c, 0
 	}
-	length := n.leaseLength(c.GetReceiveMessage())
+	length := g.leaseLength(c.GetReceiveMessage())
 	if length == 0 || length >= 2*late.extra {
 		return c, 0
 	}
@@ -144,11 +158,11 @@ func (n *Node) lengthen(c *fsmpb.Command, late *lateness) (longer *fsmpb.Command
 	return longer, late.extra
 }
 
-func (n *Node) leaseLength(c *fsmpb.ReceiveMessage) time.Duration {
+func (g *leaseGuard) leaseLength(c *fsmpb.ReceiveMessage) time.Duration {
 	if c.VisibilityTimeoutS != nil {
 		return time.Duration(*c.VisibilityTimeoutS) * time.Second
 	}
-	return n.FSM().VisibilityTimeout(c.Queue)
+	return g.state().VisibilityTimeout(c.Queue)
 }
 
 // firstDeadline returns the cluster's time at which the first lease expires, or 0 without messages.
@@ -162,13 +176,13 @@ func firstDeadline(result *fsmpb.Result) (ms int64) {
 }
 
 // measureLease runs on the leader, for a request that has arrived at a time. It returns nil without messages.
-func (n *Node) measureLease(l *replica.Leadership, c *fsmpb.ReceiveMessage, result *fsmpb.Result, arrived time.Time) *clusterpb.Lease {
+func (g *leaseGuard) measureLease(l *replica.Leadership, c *fsmpb.ReceiveMessage, result *fsmpb.Result, arrived time.Time) *clusterpb.Lease {
 	deadline := firstDeadline(result)
 	if deadline == 0 {
 		return nil
 	}
 	held := time.Since(arrived).Milliseconds() // before l.Now, so that a stall between them shortens the lease
-	return &clusterpb.Lease{LengthMs: n.leaseLength(c).Milliseconds(), ExpiresMs: held + deadline - l.Now()}
+	return &clusterpb.Lease{LengthMs: g.leaseLength(c).Milliseconds(), ExpiresMs: held + deadline - l.Now()}
 }
 
 // leaseOf returns the lease of a response, whose request began at a time.
@@ -181,22 +195,22 @@ func leaseOf(resp *clusterpb.Response, began time.Time) Lease {
 }
 
 // returnUndelivered returns the messages of a response whose client has disconnected.
-func (n *Node) returnUndelivered(_ string, resp *clusterpb.Response) {
+func (g *leaseGuard) returnUndelivered(_ string, resp *clusterpb.Response) {
 	if received := resp.GetReceive().GetReceive(); len(received.GetDeliveries()) > 0 {
-		n.returnMessages(received)
+		g.returnMessages(received)
 	}
 }
 
 // returnMessages makes messages that no consumer has seen ready again. It does not block, and closes the channel at the end.
-func (n *Node) returnMessages(received *fsmpb.ReceiveResult) <-chan struct{} {
+func (g *leaseGuard) returnMessages(received *fsmpb.ReceiveResult) <-chan struct{} {
 	done, command, count := make(chan struct{}), fsm.Undelivered(received), len(received.Deliveries)
 	received.Deliveries = nil // frees the contents
 	go func() {
 		defer close(done)
 		ctx, cancel := context.WithTimeout(context.Background(), backgroundTimeout)
 		defer cancel()
-		if _, err := n.Propose(ctx, command); err != nil {
-			n.log.Warn("cannot return undelivered messages; their leases will expire", "messages", count, "error", err)
+		if _, err := g.propose(ctx, command); err != nil {
+			g.log.Warn("cannot return undelivered messages; their leases will expire", "messages", count, "error", err)
 		}
 	}()
 	return done

@@ -72,7 +72,7 @@ func (n *Node) Merge(by *fsmpb.Principal, operations *fsmpb.Part, patient bool, 
 		encoded, _ := by.Subject.MarshalVT() // never fails
 		l.subject = string(encoded)
 	}
-	p := part{operations, operations.SizeVT(), deadline, n.paced(operations, deadline, done), TooNew(n.Level(), operations.Operations...), nil}
+	p := part{operations, operations.SizeVT(), deadline, n.publishPace.paced(operations, deadline, done), TooNew(n.Level(), operations.Operations...), nil}
 	n.merger.add(by, l, p)
 }
 

@@ -28,7 +28,7 @@ func (n *Node) mergeable(ctx context.Context, c *fsmpb.Command) bool {
 func (n *Node) proposeSend(ctx context.Context, c *fsmpb.Command) (*fsmpb.Result, error) {
 	defer n.merger.sends.Add(-1)
 	if n.merger.sends.Add(1) <= maxUnmergedSends {
-		return n.proposePaced(ctx, c)
+		return n.publishPace.propose(ctx, c)
 	}
 	var result *fsmpb.OperationResult
 	send, done := c.GetSendMessage(), make(chan *fsm.Error, 1)

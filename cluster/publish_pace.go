@@ -23,6 +23,9 @@ const (
 // for another 50 ms, in which the store also flushes. The publisher's node holds the result, and not
 // the leader, because a merged command also carries the writes of other clients.
 type publishPace struct {
+	state        func() *fsm.FSM // returns nil until the node is a member
+	proposeWhole func(context.Context, *fsmpb.Command) (*fsmpb.Result, error)
+
 	mu             sync.Mutex
 	counted, until time.Time // when the last publish was applied, and when its pause ends
 }
@@ -39,43 +42,43 @@ func (p *publishPace) add(began time.Time) time.Duration {
 }
 
 // pauseAfter returns how long the result of a command waits. It leaves time to respond.
-func (n *Node) pauseAfter(c *fsmpb.Command, began, deadline time.Time) time.Duration {
-	if f := n.FSM(); f == nil || f.PublishedBytes(c) < heavyPublishBytes {
+func (p *publishPace) pauseAfter(c *fsmpb.Command, began, deadline time.Time) time.Duration {
+	if f := p.state(); f == nil || f.PublishedBytes(c) < heavyPublishBytes {
 		return 0
 	}
-	return min(n.publishPace.add(began), time.Until(deadline)/6)
+	return min(p.add(began), time.Until(deadline)/6)
 }
 
 // sitOut waits for a pause, and for up to four times as long again while the store catches up.
 // Other queues gain little while flushes take the CPUs and the disk.
-func (n *Node) sitOut(pause time.Duration) {
+func (p *publishPace) sitOut(pause time.Duration) {
 	time.Sleep(pause / 2)
-	for end := time.Now().Add(4 * pause); time.Now().Before(end) && n.FSM().StoreIsBusy(); {
+	for end := time.Now().Add(4 * pause); time.Now().Before(end) && p.state().StoreIsBusy(); {
 		time.Sleep(5 * time.Millisecond)
 	}
 	time.Sleep(pause / 2)
 }
 
-// proposePaced is proposeWhole with the pause. Commands without a deadline have no client.
-func (n *Node) proposePaced(ctx context.Context, c *fsmpb.Command) (*fsmpb.Result, error) {
+// propose is proposeWhole with the pause. Commands without a deadline have no client.
+func (p *publishPace) propose(ctx context.Context, c *fsmpb.Command) (*fsmpb.Result, error) {
 	began := time.Now()
-	result, err := n.proposeWhole(ctx, c)
+	result, err := p.proposeWhole(ctx, c)
 	if deadline, ok := ctx.Deadline(); ok && err == nil {
-		n.sitOut(n.pauseAfter(c, began, deadline))
+		p.sitOut(p.pauseAfter(c, began, deadline))
 	}
 	return result, err
 }
 
 // paced returns a function that calls done after the pause for a part. After a renewal, a step or a
 // rejected write, a worker still holds its job and could lose the lease, so such a part has no pause.
-func (n *Node) paced(p *fsmpb.Part, deadline time.Time, done fsm.PartDone) fsm.PartDone {
+func (p *publishPace) paced(part *fsmpb.Part, deadline time.Time, done fsm.PartDone) fsm.PartDone {
 	began := time.Now()
 	return func(results []*fsmpb.OperationResult, doubt bool, err *fsm.Error) {
-		c := &fsmpb.Command{Op: &fsmpb.Command_Merged{Merged: &fsmpb.Merged{Parts: []*fsmpb.Part{p}}}}
-		if err == nil && !slices.ContainsFunc(p.Operations, changesLease) && !slices.ContainsFunc(results, isRejected) {
-			if pause := n.pauseAfter(c, began, deadline); pause > 0 {
+		c := &fsmpb.Command{Op: &fsmpb.Command_Merged{Merged: &fsmpb.Merged{Parts: []*fsmpb.Part{part}}}}
+		if err == nil && !slices.ContainsFunc(part.Operations, changesLease) && !slices.ContainsFunc(results, isRejected) {
+			if pause := p.pauseAfter(c, began, deadline); pause > 0 {
 				go func() {
-					n.sitOut(pause)
+					p.sitOut(pause)
 					done(results, doubt, nil)
 				}()
 				return

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -60,7 +61,7 @@ func (n *Node) byID(ctx context.Context, q *fsmpb.Query) (*fsmpb.Query, error) {
 // handleWait holds a query on the leader. Its caller can cancel it like a long poll.
 func (n *Node) handleWait(stream context.Context, sender string, l *replica.Leadership, req *clusterpb.Request, respond func(*clusterpb.Response)) {
 	w := &replica.Wait{Query: req.GetWait()}
-	release := n.hold(sender, heldKey{stream, req.Id}, func() { l.EndWait(w) })
+	release := n.held.hold(sender == n.directory.ID, heldKey{stream, req.Id}, func() { l.EndWait(w) })
 	w.Respond = func(result *fsmpb.QueryResult, err *fsm.Error) {
 		release()
 		if err != nil {
@@ -78,23 +79,27 @@ type heldKey struct {
 	id     uint64
 }
 
+// heldRequests are the long polls and waits on this leader. Each heldKey has a *func() that ends
+// its request early.
+type heldRequests struct{ sync.Map }
+
 // hold records how to end a request early. Call release before the response. Retries use another stream, so the request ends with its own.
-func (n *Node) hold(sender string, key heldKey, cancel func()) (release func()) {
-	n.held.Store(key, &cancel)
-	if sender == n.directory.ID { // local watches the context itself
-		return func() { n.held.CompareAndDelete(key, &cancel) }
+func (h *heldRequests) hold(isLocal bool, key heldKey, cancel func()) (release func()) {
+	h.Store(key, &cancel)
+	if isLocal { // Node.local watches the context itself
+		return func() { h.CompareAndDelete(key, &cancel) }
 	}
-	forget := context.AfterFunc(key.stream, func() { n.cancelHeld(key) })
+	forget := context.AfterFunc(key.stream, func() { h.cancel(key) })
 	return func() {
 		forget()
-		n.held.CompareAndDelete(key, &cancel)
+		h.CompareAndDelete(key, &cancel)
 	}
 }
 
-// cancelHeld ends a long poll or a wait whose client has disconnected or whose node is stopping. If a receive was proposed already, the node
+// cancel ends a long poll or a wait whose client has disconnected or whose node is stopping. If a receive was proposed already, the node
 // of the client returns the messages.
-func (n *Node) cancelHeld(key heldKey) {
-	if cancel, ok := n.held.LoadAndDelete(key); ok {
+func (h *heldRequests) cancel(key heldKey) {
+	if cancel, ok := h.LoadAndDelete(key); ok {
 		(*cancel.(*func()))()
 	}
 }
