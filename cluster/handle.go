@@ -38,13 +38,11 @@ func (n *Node) Handle(ctx context.Context, sender string, req *clusterpb.Request
 		respond(&clusterpb.Response{Result: &clusterpb.Response_ReadRound{ReadRound: &clusterpb.ReadRoundResult{
 			Term: r.Term(), WallMs: n.config.Wall().UnixMilli(),
 		}}})
-		return
 	case *clusterpb.Request_Status:
 		if m := op.Status.GetSender(); m.GetId() == sender && r.Has(sender) {
 			n.updateAddress(m)
 		}
 		respond(&clusterpb.Response{Result: &clusterpb.Response_Status{Status: n.status(r)}})
-		return
 	case *clusterpb.Request_Drain:
 		go func() {
 			if sender == r.Leader() {
@@ -52,11 +50,15 @@ func (n *Node) Handle(ctx context.Context, sender string, req *clusterpb.Request
 			}
 			respond(&clusterpb.Response{Result: &clusterpb.Response_Drain{Drain: &clusterpb.DrainResult{}}})
 		}()
-		return
 	case *clusterpb.Request_Cancel:
 		n.held.cancel(heldKey{ctx, op.Cancel})
-		return
+	default:
+		n.handleAsLeader(ctx, sender, r, req, respond)
 	}
+}
+
+// handleAsLeader responds to the requests that only the leader accepts, and only from members.
+func (n *Node) handleAsLeader(ctx context.Context, sender string, r *replica.Replica, req *clusterpb.Request, respond func(*clusterpb.Response)) {
 	l := r.Leadership()
 	if l == nil {
 		respond(failed(replica.NotLeader("this node is not the leader")))
@@ -68,28 +70,7 @@ func (n *Node) Handle(ctx context.Context, sender string, req *clusterpb.Request
 	}
 	switch op := req.Op.(type) {
 	case *clusterpb.Request_Propose:
-		if !canApply(r, sender == n.directory.ID, op.Propose) {
-			respond(failed(&fsm.Error{Code: fsm.CodeUpgradeUnfinished}))
-			return
-		}
-		if n.sendsRejected.Load() && pressure.IsSend(op.Propose) {
-			err := errDiskLow()
-			n.logRequest("propose", sender, req, err)
-			respond(failed(err))
-			return
-		}
-		propose := l.Propose
-		if req.Patient {
-			propose = l.ProposePatiently
-		}
-		propose(op.Propose, deadline(ctx, req), func(result *fsmpb.Result, err *fsm.Error) {
-			n.logRequest("propose", sender, req, err)
-			if err != nil {
-				respond(failed(err))
-				return
-			}
-			respond(&clusterpb.Response{Result: &clusterpb.Response_Propose{Propose: result}})
-		})
+		n.handlePropose(ctx, sender, l, req, respond)
 	case *clusterpb.Request_Receive:
 		n.handleReceive(ctx, sender, l, req, respond)
 	case *clusterpb.Request_Wait:
@@ -112,6 +93,33 @@ func (n *Node) Handle(ctx context.Context, sender string, req *clusterpb.Request
 	default:
 		respond(failed(&fsm.Error{Code: fsm.CodeUpgradeUnfinished}))
 	}
+}
+
+// handlePropose proposes a command, unless a member could not apply it or the disks are too low.
+func (n *Node) handlePropose(ctx context.Context, sender string, l *replica.Leadership, req *clusterpb.Request, respond func(*clusterpb.Response)) {
+	command := req.GetPropose()
+	if !canApply(n.replica.Load(), sender == n.directory.ID, command) {
+		respond(failed(&fsm.Error{Code: fsm.CodeUpgradeUnfinished}))
+		return
+	}
+	if n.sendsRejected.Load() && pressure.IsSend(command) {
+		err := errDiskLow()
+		n.logRequest("propose", sender, req, err)
+		respond(failed(err))
+		return
+	}
+	propose := l.Propose
+	if req.Patient {
+		propose = l.ProposePatiently
+	}
+	propose(command, deadline(ctx, req), func(result *fsmpb.Result, err *fsm.Error) {
+		n.logRequest("propose", sender, req, err)
+		if err != nil {
+			respond(failed(err))
+			return
+		}
+		respond(&clusterpb.Response{Result: &clusterpb.Response_Propose{Propose: result}})
+	})
 }
 
 // canApply reports whether all members can apply a command. This node checks its own commands only while it supports a higher
