@@ -31,7 +31,7 @@ type Config struct {
 	AdvertiseHTTP    string   // URL of the HTTP API for clients
 	PlainHTTP        bool     // the API serves other machines without HTTPS
 	Peers            []string // cluster addresses of nodes, see JoinOrBootstrap
-	JoinToken        string   // to find the members again if all that this node knows are gone
+	JoinToken        string   // lets the node find the members again if all that it knows are gone
 	Standby          bool     // the node never votes, see standby.go
 	TestClock        bool     // the node stays alone, and a TestNode can advance its clock
 	LogStore         string   // "bolt" or "wal"
@@ -42,12 +42,12 @@ type Config struct {
 	DrainTime        time.Duration     // how long the node sends its clients away before it is removed
 	Metrics          *metrics.Counters // no other node may share them; may be nil
 	Backups          backup.Schedule
-	Memory           memory.Limit // of the process; 0: none
+	Memory           memory.Limit // memory limit of the process; 0: none
 
 	Exit    func(code int, reason string)                           // ends the process; returns only in tests
 	Restart func(reason string)                                     // restarts the process
 	Dial    func(context.Context, string, string) (net.Conn, error) // nil: net.Dialer
-	Listen  func(network, address string) (net.Listener, error)     // for the cluster port; nil: net.Listen
+	Listen  func(network, address string) (net.Listener, error)     // opens the cluster port; nil: net.Listen
 	Wall    func() time.Time                                        // time of this machine's clock; nil: time.Now
 	Disk    func(dir string) (free, total uint64, err error)        // bytes on the disk of dir, which may not exist yet; nil: DiskSpace
 

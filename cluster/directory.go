@@ -3,7 +3,7 @@ package cluster
 import (
 	"bytes"
 	"crypto/ed25519"
-	"encoding/json"
+	"encoding/json" // v2 would change the stored text of node.json and members.json
 	"errors"
 	"fmt"
 	"hash/crc32"

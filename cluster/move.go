@@ -2,7 +2,7 @@ package cluster
 
 import (
 	"context"
-	"encoding/json"
+	"encoding/json" // v2 would change the stored text of move.json
 	"errors"
 	"fmt"
 	"io/fs"
@@ -58,7 +58,7 @@ func (m move) isUnaccepted() bool { return len(m.From) > 0 && !m.IsAccepted }
 // mover records the moves of this node, and decides between this process and others with its key.
 type mover struct {
 	config   *Config
-	position func() transport.Standing // of the last log entry
+	position func() transport.Standing // returns the term and index of the last log entry
 	level    func() uint32
 	exit     sync.Once
 

@@ -24,7 +24,7 @@ type StoppedNode struct {
 	LogStore string
 	Standby  bool
 	Before   uint64       // Backup drops this entry of the log and all later ones; 0: none
-	Memory   memory.Limit // of this process
+	Memory   memory.Limit // memory limit of this process; 0: none
 
 	replica.Replayed      // after Backup
 	NeverCaughtUp    bool // after Backup: this standby has only entries from before it joined

@@ -22,7 +22,7 @@ const brokenAfter = pollInterval + pollTimeout
 // linkHealth records since when the polls of each member have failed. The zero value is ready to use.
 type linkHealth struct {
 	mu           sync.Mutex
-	failingSince map[string]time.Time // by node ID
+	failingSince map[string]time.Time // the keys are node IDs
 }
 
 func (h *linkHealth) record(id string, hasAnswered bool) {

@@ -2,7 +2,7 @@ package logstore
 
 import (
 	"encoding/binary"
-	"encoding/json"
+	"encoding/json" // v2 would change the stored text, whose keys are sorted
 	"errors"
 	"fmt"
 	"hash/crc32"

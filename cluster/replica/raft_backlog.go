@@ -23,8 +23,8 @@ type applyBacklog struct {
 
 	mu       sync.Mutex
 	finished sync.Cond   // signals the end of a batch
-	entries  []entrySize // read and not applied, in order
-	bytes    int         // of these
+	entries  []entrySize // entries that are read and not applied, in order
+	bytes    int         // total size of the entries
 	applying bool
 }
 

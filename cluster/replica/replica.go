@@ -42,7 +42,7 @@ type Config struct {
 	Members  func()              // called after a change of the members, on Raft's FSM goroutine. It must not block
 	Wall     func() time.Time    // returns the time of this machine's clock
 	History  *history.History    // see fsm.Options
-	Memory   memory.Limit        // of the process; 0: none
+	Memory   memory.Limit        // memory limit of the process; 0: none
 
 	// HasWorkers asks all members whether a worker subscribes to a queue, and reports whether all have responded. It can be nil.
 	HasWorkers func(ctx context.Context, queue string) (found, complete bool)

@@ -134,7 +134,7 @@ var ErrRemoved = errors.New("this node was removed from the cluster")
 type rejection struct {
 	code     byte
 	text     string
-	standing *Standing // of the process that a member prefers
+	standing *Standing // the last log entry of the process that a member prefers
 }
 
 func (r *rejection) Error() string { return r.text }
