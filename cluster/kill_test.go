@@ -19,13 +19,6 @@ const (
 	killInFlight = 32 // minimum of pending commands when a leader is killed
 )
 
-// TestAcknowledgedSendsSurviveLeaderCrashes crashes the leader repeatedly while clients send
-// through the other nodes. Every send must be acknowledged and stored once.
-func TestAcknowledgedSendsSurviveLeaderCrashes(t *testing.T) {
-	t.Parallel()
-	killLeaders(t, 8)
-}
-
 func killLeaders(t *testing.T, kills int) {
 	logStores(t, func(t *testing.T, logStore string) {
 		change := func(c *Config) { c.SnapshotEntries, c.TrailingLogs = 300, 100 } // so that snapshots contain stored results

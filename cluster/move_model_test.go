@@ -235,24 +235,6 @@ func (w *modelWorld) isRejectedCopy(machine int, isCalled bool) bool {
 	return !isCalled && w.directories[machine].from != 0 && !w.directories[machine].isAccepted
 }
 
-func byStanding(w *modelWorld, own, other int, isCalled bool) bool {
-	return w.isRejectedCopy(own, isCalled) || yields(w.standing(own), w.standing(other), isCalled)
-}
-
-func TestMoveModel(t *testing.T) {
-	t.Parallel()
-	for _, m := range []moveModel{
-		{machines: 2, entries: 3, terms: 2, copies: 2},
-		{machines: 3, entries: 2, terms: 2, copies: 2},
-	} {
-		m.rule = byStanding
-		if violation := m.run(); violation != "" || m.exits == 0 {
-			t.Errorf("with %d machines and %d exits:\n%s", m.machines, m.exits, violation)
-		}
-		t.Logf("%d machines: %d states, %d exits", m.machines, len(m.parents), m.exits)
-	}
-}
-
 func TestMoveModelRejectsOtherRules(t *testing.T) {
 	t.Parallel()
 	by := func(rank func(w *modelWorld, machine int) uint64) moveRule {

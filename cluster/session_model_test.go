@@ -198,12 +198,6 @@ func (m *repeatModel) stored() map[string]int {
 	}
 }
 
-// TestOneEffectPerRequest checks that an acknowledged send is stored once, a rejected one never,
-// and one with an unknown outcome at most once.
-func TestOneEffectPerRequest(t *testing.T) {
-	oneEffectForSeeds(t, 4) // TestSystemOneEffectPerRequest tries more
-}
-
 func oneEffectForSeeds(t *testing.T, seeds int) {
 	var all modelEvidence
 	for seed := range uint64(seeds) {

@@ -1,3 +1,5 @@
+//go:build long
+
 package cron
 
 import (
@@ -136,9 +138,6 @@ func (p *naivePlan) runs(zone *time.Location, from, to time.Time) (runs []int64)
 }
 
 func TestPlansMatchNaiveModel(t *testing.T) {
-	if testing.Short() {
-		t.Skip("tries very many cases")
-	}
 	zones := []string{"UTC", "Europe/Berlin", "America/Santiago", "Australia/Lord_Howe", "Africa/Cairo", "America/Havana", "Antarctica/Troll", "Pacific/Chatham"}
 	r := rand.New(rand.NewPCG(1, 1))
 	plans := namedPlans()

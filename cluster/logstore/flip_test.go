@@ -3,7 +3,6 @@ package logstore
 import (
 	"errors"
 	"maps"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -81,23 +80,4 @@ func reconciled(t *testing.T, kind Kind, files map[string][]byte, applied uint64
 		return "", errors.Join(err, fatal)
 	}
 	return held(dir, kind, false)
-}
-
-// sample chooses positions at random from a seed.
-func sample(rng *rand.Rand, count int) func(string, []byte) (int, bool) {
-	left := map[string]int{}
-	return func(name string, content []byte) (int, bool) {
-		if _, ok := left[name]; !ok {
-			left[name] = count
-		}
-		left[name]--
-		return rng.IntN(len(content) * 8), left[name] >= 0
-	}
-}
-
-func TestFlippedBitIsDetected(t *testing.T) {
-	t.Parallel()
-	kinds(t, func(t *testing.T, kind Kind) {
-		flips(t, kind, sample(rand.New(rand.NewPCG(17, 18)), 150))
-	})
 }

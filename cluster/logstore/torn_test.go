@@ -71,13 +71,6 @@ func with(files map[string][]byte, name string, content []byte) map[string][]byt
 	return changed
 }
 
-// The last writes of a WAL are torn and followed by nothing, zeros or random bytes. Earlier entries
-// must remain, and the log must accept more. The second log ends with the index of a full segment.
-func TestTornWALKeepsEarlierEntries(t *testing.T) {
-	t.Parallel()
-	tearWAL(t, 7) // TestSystemWALTornAtEveryByte tries all
-}
-
 func tearWAL(t *testing.T, step int) {
 	const name = "00000000000000000001-0000000000000000.wal"
 	for _, counts := range [][]int{{3, 2, 1, 2}, {5, 3, 4}} {
