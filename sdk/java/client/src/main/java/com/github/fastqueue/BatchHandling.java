@@ -1,5 +1,7 @@
 package com.github.fastqueue;
 
+import static com.github.fastqueue.Access.JOBS;
+
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -11,14 +13,14 @@ import java.util.concurrent.Callable;
 
 /** A batch handler with its queue. Workers and tests call it. */
 record BatchHandling<I>(
-    JobQueue<I, ?> queue, BatchHandler<I> handler, int size, double waitSeconds) {
+    QueueRef<I, ?> queue, BatchHandler<I> handler, int size, double waitSeconds) {
   /** Rejects or warns of settings that do not suit batches. */
   void checkQueue(boolean byGroup) {
     Fields details;
     try {
-      details = QueueSetup.details(queue.client.api, queue.name());
+      details = queue.api.queueDetails(queue.name());
     } catch (FastQueueException e) {
-      if (e.isTemporary()) {
+      if (Errors.isTemporary(e)) {
         return; // the stream decides whether an outage ends the worker
       }
       throw e;
@@ -45,7 +47,7 @@ record BatchHandling<I>(
   private void checkLimiter(String name, boolean byGroup) {
     Fields limiter;
     try {
-      limiter = QueueSetup.details(queue.client.api, name);
+      limiter = queue.api.queueDetails(name);
     } catch (FastQueueException e) {
       return; // A worker needs no permission on the limiter.
     }
@@ -69,16 +71,16 @@ record BatchHandling<I>(
   }
 
   private void warn(String text) {
-    queue.client.settings.once.warn("batch", text, text);
+    queue.api.settings.once.warn("batch", text, text);
   }
 
   /** An ending is null if the worker no longer has the message. */
-  Map<Job, Ending> run(List<Job> jobs) {
-    var errors = new LinkedHashMap<Job, Throwable>();
-    var spans = new ArrayDeque<Map.Entry<Job, Tracer.Span>>();
+  Map<JobRun, Ending> run(List<JobRun> jobs) {
+    var errors = new LinkedHashMap<JobRun, Throwable>();
+    var spans = new ArrayDeque<Map.Entry<JobRun, Tracer.Span>>();
     try {
-      jobs.forEach(job -> spans.push(Map.entry(job, job.settings.tracing.process(job))));
-      Map<Job, Ending> endings = attempt(jobs, errors);
+      jobs.forEach(job -> spans.push(Map.entry(job, job.settings.tracing.process(job.view))));
+      Map<JobRun, Ending> endings = attempt(jobs, errors);
       jobs.get(0).host.pauseFor(errors);
       errors.forEach((job, error) -> endings.put(job, Ending.afterError(job, error)));
       errors.keySet().removeIf(job -> job.isInterrupted); // a stop is no failure in a trace
@@ -89,15 +91,15 @@ record BatchHandling<I>(
   }
 
   /** Returns the endings of the jobs that are done, and adds the errors of the others. */
-  Map<Job, Ending> attempt(List<Job> all, Map<Job, Throwable> errors) {
+  Map<JobRun, Ending> attempt(List<JobRun> all, Map<JobRun, Throwable> errors) {
     var data = new ArrayList<I>();
-    var jobs = new ArrayList<Job>();
-    for (Job job : all) {
+    var jobs = new ArrayList<JobRun>();
+    for (JobRun job : all) {
       job.isInBatch = true;
       try {
         I payload = Handling.payload(queue, job);
-        handler.check(payload, job);
-        job.check();
+        handler.check(payload, job.view);
+        job.view.check();
         data.add(payload);
         jobs.add(job);
       } catch (Throwable error) {
@@ -105,7 +107,7 @@ record BatchHandling<I>(
       }
     }
     List<?> results = jobs.isEmpty() ? List.of() : call(data, jobs);
-    var endings = new HashMap<Job, Ending>();
+    var endings = new HashMap<JobRun, Ending>();
     for (int i = 0; i < jobs.size(); i++) {
       try {
         endings.put(jobs.get(i), end(jobs.get(i), results.get(i)));
@@ -117,13 +119,13 @@ record BatchHandling<I>(
   }
 
   /** Returns one result or error for each job. */
-  private List<?> call(List<I> data, List<Job> jobs) {
+  private List<?> call(List<I> data, List<JobRun> jobs) {
     Host host = jobs.get(0).host;
     Cancellation cancellation = Cancellation.afterAll(jobs);
     cancellation.enter();
     try {
       Callable<Object> run =
-          () -> handler.handle(Collections.unmodifiableList(data), List.copyOf(jobs));
+          () -> handler.handle(Collections.unmodifiableList(data), JobRun.views(jobs));
       var results = (List<?>) host.callHandler(jobs, run);
       cancellation.checkReturn();
       if (results != null && results.size() != jobs.size()) {
@@ -134,15 +136,18 @@ record BatchHandling<I>(
       return results == null ? Collections.nCopies(jobs.size(), null) : new ArrayList<>(results);
     } catch (Throwable error) {
       boolean pausesGroup =
-          Reason.pauses(error).stream().anyMatch(p -> p.pauseScope.equals("group"));
-      if (pausesGroup && jobs.stream().map(Job::group).distinct().count() > 1) {
+          Causes.pauses(error).stream().anyMatch(p -> JOBS.pauseScope(p).equals("group"));
+      if (pausesGroup && jobs.stream().map(JobRun::group).distinct().count() > 1) {
         host.separateGroups();
       }
-      jobs.stream().filter(job -> !job.cancelled()).skip(1).forEach(job -> job.logsStack = false);
+      jobs.stream()
+          .filter(job -> !job.view.cancelled())
+          .skip(1)
+          .forEach(job -> job.logsStack = false);
       return Collections.nCopies(jobs.size(), jobs.size() == 1 ? error : shared(error));
     } finally {
       cancellation.leave();
-      JobSet.forgetFilling();
+      JOBS.forgetFilling();
       var _ = Thread.interrupted(); // it must not reach the log or the next batch
     }
   }
@@ -152,7 +157,7 @@ record BatchHandling<I>(
     if (error instanceof RunEnded) {
       return new IllegalStateException("invalid_step: a job of the batch has used a step or wait");
     }
-    if (Reason.decision(error) instanceof GiveUp) {
+    if (Causes.decision(error) instanceof GiveUp) {
       var ordinary = new IllegalStateException(Reason.describe(error));
       ordinary.addSuppressed(error);
       return ordinary;
@@ -160,7 +165,7 @@ record BatchHandling<I>(
     return error;
   }
 
-  private Ending end(Job job, Object result) throws Throwable {
+  private Ending end(JobRun job, Object result) throws Throwable {
     if (job.close(!(result instanceof Throwable))) {
       return job.usedFlow().ending();
     }

@@ -1,5 +1,6 @@
 package com.github.fastqueue;
 
+import static com.github.fastqueue.Access.ERRORS;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.IOException;
@@ -59,7 +60,7 @@ final class Call {
 
   Fields run() {
     if (Clock.now() > forgotten) { // another thread has begun this call
-      throw Errors.noResponse("No node has confirmed the request in time.").inDoubt(true);
+      throw ERRORS.inDoubt(Errors.noResponse("No node has confirmed the request in time."), true);
     }
     try {
       for (int round = 0; ; round++) {
@@ -68,13 +69,13 @@ final class Call {
         if (response != null) {
           return response;
         }
-        FastQueueException error = Errors.clearest(errors).inDoubt(isInDoubt || isHidden());
+        FastQueueException error = ERRORS.inDoubt(Errors.clearest(errors), isInDoubt || isHidden());
         if (round == 0) {
           giveUp =
               Math.min(giveUp, Math.min(request.deadline(), Clock.now() + settings.retryTimeout));
         }
         double left = giveUp - Clock.now();
-        if (!error.isTemporary() || left <= 0 || !request.isRetried()) {
+        if (!Errors.isTemporary(error) || left <= 0 || !request.isRetried()) {
           throw error;
         }
         Log.debug(
@@ -85,7 +86,7 @@ final class Call {
         }
       }
     } catch (InterruptedException e) {
-      throw Errors.interrupted(e).inDoubt(isInDoubt || isHidden());
+      throw ERRORS.inDoubt(Errors.interrupted(e), isInDoubt || isHidden());
     }
   }
 
@@ -100,7 +101,7 @@ final class Call {
         return attempt(node, isHidden() ? Json.write(firstAlone.get()).getBytes(UTF_8) : body);
       } catch (FastQueueException failure) {
         FastQueueException error = judge(settings.addresses.get(node), failure, began);
-        if (isHidden() && error.is("idempotency_key_reused")) {
+        if (isHidden() && error.code().equals("idempotency_key_reused")) {
           if (hasKeys && !isInDoubt) {
             throw error;
           }
@@ -109,14 +110,14 @@ final class Call {
           hiddenSince = Clock.NEVER; // the batch is stored, and a repeat gets its results
           return run();
         }
-        if (error.status == 401 && !wasRejected && Clock.now() < forgotten) {
+        if (error.status() == 401 && !wasRejected && Clock.now() < forgotten) {
           wasRejected = true;
           if (!nextAuthorization().equals(authorization)) {
             continue; // its file has just changed
           }
         }
-        if (!error.isTemporary() && !Errors.isOfAddress(error)) {
-          throw error.inDoubt(isInDoubt || (isHidden() && !isKeyFree(error)));
+        if (!Errors.isTemporary(error) && !Errors.isOfAddress(error)) {
+          throw ERRORS.inDoubt(error, isInDoubt || (isHidden() && !isKeyFree(error)));
         }
         if (isShared && Errors.isOfAddress(failure) && Errors.isRejection(error)) {
           if (!hasRepeated) {
@@ -136,7 +137,9 @@ final class Call {
         untried.removeFirst();
         // The other nodes would pass it to the same busy leader.
         boolean isBusy =
-            error.retryAfter > 0 && !error.requestId.isEmpty() && !error.is("no_leader");
+            ERRORS.retryAfter(error) > 0
+                && !error.requestId().isEmpty()
+                && !error.code().equals("no_leader");
         if (isBusy || Clock.now() > request.deadline() || (isInDoubt && Clock.now() > giveUp)) {
           break;
         }
@@ -161,7 +164,7 @@ final class Call {
   /** Returns an error with the outcome of all attempts so far. */
   private FastQueueException judge(String url, FastQueueException failure, double began) {
     FastQueueException error = failure;
-    if (!error.requestId.isEmpty()) {
+    if (!error.requestId().isEmpty()) {
       api.heard = Clock.now();
     } else if (api.heard > Clock.LONG_AGO) {
       error = Errors.asOutage(url, error);
@@ -169,10 +172,10 @@ final class Call {
     if (request.path().matches("/v1/queues?/.*")) {
       Errors.nameQueue(error, request.path().split("/", -1)[3]);
     }
-    if (error.isInDoubt()) {
+    if (Errors.isInDoubt(error)) {
       doubt(began);
     }
-    error.inDoubt(isInDoubt);
+    ERRORS.inDoubt(error, isInDoubt);
     if (isInDoubt && request.effect() == Request.Effect.ONCE) {
       throw error;
     }
@@ -199,18 +202,19 @@ final class Call {
       attempt(node, probe.getBytes(UTF_8));
       return true;
     } catch (FastQueueException e) {
-      if (e.status == 409 && !hasKeys && !isKeyFree(e)) {
+      if (e.status() == 409 && !hasKeys && !isKeyFree(e)) {
         doubt(began);
         return false;
       }
-      return e.status == 409 || isKeyFree(e);
+      return e.status() == 409 || isKeyFree(e);
     }
   }
 
   /** Reports whether a node has rejected a send for good, but not for its idempotency key. */
   private static boolean isKeyFree(FastQueueException e) {
-    boolean isFinal = List.of(400, 403, 404).contains(e.status) || e.is("upgrade_unfinished");
-    return isFinal && !e.requestId.isEmpty();
+    boolean isFinal =
+        List.of(400, 403, 404).contains(e.status()) || e.code().equals("upgrade_unfinished");
+    return isFinal && !e.requestId().isEmpty();
   }
 
   private Fields attempt(int node, byte[] body) throws InterruptedException {

@@ -48,7 +48,7 @@ final class CallItems {
         bodies = items.stream().map(item -> format.encode(item.data())).toList();
       }
     } catch (RuntimeException e) {
-      Log.debug(flow.job + " cannot compare the items of a call: " + Reason.message(e));
+      Log.debug(flow.job + " cannot compare the items of a call: " + Causes.message(e));
     }
     List<String> present = bodies.stream().map(CallItems::hash).toList();
     List<Integer> positions = positions(recorded, present);

@@ -1,5 +1,7 @@
 package com.github.fastqueue;
 
+import static com.github.fastqueue.Access.JOBS;
+
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
@@ -7,6 +9,12 @@ import java.util.concurrent.TimeUnit;
 
 /** Tells a job to end, and interrupts the threads that run its handler and its steps. */
 final class Cancellation {
+  // The causes, which become the message of JobCancelled.
+  static final String LEASE_LOST = "the job was cancelled, or has lost its lease";
+  static final String TIME_LIMIT = "the job has reached its time limit";
+  static final String DRAINED = "the worker is stopping, and the job took too long";
+  static final String STOPPED = "the job was stopped";
+
   private final List<Thread> threads = new ArrayList<>(1);
   private final CountDownLatch told = new CountDownLatch(1);
   private volatile String cause;
@@ -14,7 +22,7 @@ final class Cancellation {
   private int untold = 1; // how many of its jobs can go on
 
   /** Returns the cancellation of a batch, which is told once all its jobs are. */
-  static Cancellation afterAll(List<Job> jobs) {
+  static Cancellation afterAll(List<JobRun> jobs) {
     var batch = new Cancellation();
     batch.untold = jobs.size();
     jobs.forEach(job -> job.cancellation.join(batch));
@@ -41,7 +49,7 @@ final class Cancellation {
   /** The first cause counts, but a stopped job that goes on is told again for any other cause. */
   synchronized void tell(String why) {
     boolean isFirst = cause == null && --untold == 0;
-    if (isFirst || (JobCancelled.STOPPED.equals(cause) && !why.equals(cause))) {
+    if (isFirst || (STOPPED.equals(cause) && !why.equals(cause))) {
       cause = why;
       threads.stream().distinct().forEach(Thread::interrupt);
       told.countDown();
@@ -71,7 +79,7 @@ final class Cancellation {
    */
   void checkReturn() {
     if (cause != null && Thread.currentThread().isInterrupted()) {
-      throw new JobCancelled(cause);
+      throw JOBS.newJobCancelled(cause);
     }
   }
 

@@ -10,8 +10,13 @@ public final class ChildCallOptions {
   Duration timeout;
   final RollbackOptions rollback = new RollbackOptions();
 
-  ChildCallOptions(Consumer<ChildCallOptions> given) {
-    given.accept(this);
+  private ChildCallOptions() {}
+
+  static ChildCalls.Options read(Consumer<ChildCallOptions> given) {
+    var options = new ChildCallOptions();
+    given.accept(options);
+    return new ChildCalls.Options(
+        options.isStoppable, options.isSingle, options.timeout, options.rollback);
   }
 
   /**
@@ -40,7 +45,7 @@ public final class ChildCallOptions {
    * {@code set}.
    */
   public <I> ChildCallOptions onRollback(JobQueue<I, ?> to, I data, Consumer<SendOptions> options) {
-    rollback.onRollback = () -> to.outgoing(data, options).to(to);
+    rollback.onRollback = () -> to.ref.outgoing(data, options).to(to.ref);
     return this;
   }
 

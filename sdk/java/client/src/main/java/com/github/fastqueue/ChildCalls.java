@@ -1,5 +1,8 @@
 package com.github.fastqueue;
 
+import static com.github.fastqueue.Access.JOBS;
+
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
@@ -9,22 +12,22 @@ import java.util.Map;
 
 /** The calls of child jobs. Each finds the entries of its children, or ends the run. */
 final class ChildCalls {
+  /** What the handler has set in {@link ChildCallOptions}. */
+  record Options(
+      boolean isStoppable, boolean isSingle, Duration timeout, RollbackOptions rollback) {}
+
   private static final int MAX_CHILDREN = 500;
   private static final String TOO_LARGE = "result_too_large";
 
   private ChildCalls() {}
 
   static <I, O> List<ChildResult<O>> call(
-      Flow flow,
-      String name,
-      JobQueue<I, O> to,
-      Collection<Message<I>> messages,
-      ChildCallOptions options) {
-    flow.rollback.declare(name, options.rollback);
+      Flow flow, String name, QueueRef<I, O> to, Collection<Message<I>> messages, Options options) {
+    flow.rollback.declare(name, options.rollback());
     boolean commits =
-        options.rollback.commits || (name != null && name.equals(flow.rollback.commit));
+        options.rollback().commits || (name != null && name.equals(flow.rollback.commit));
     if (commits && flow.recordedCall(name) == null && messages.isEmpty()) {
-      flow.job.step(
+      flow.job.view.step(
           name, () -> {}, StepOptions::commit); // the cluster takes no call without children
       return List.of();
     }
@@ -42,7 +45,7 @@ final class ChildCalls {
       if (recorded != null) {
         CallItems.match(flow, recorded, to.payloads, messages, false);
       }
-      flow.checkTimeout("call", name, options.timeout);
+      flow.checkTimeout("call", name, options.timeout());
       List<Outgoing> children;
       try {
         children = children(flow, to, messages);
@@ -59,9 +62,9 @@ final class ChildCalls {
       var wait = new LinkedHashMap<String, Object>(flow.guard.replayTime());
       wait.putAll(Map.of("Kind", "call", "Name", name, "Queue", to.name()));
       flow.guard.checkWork("call", name);
-      options.rollback.prepare(flow, "call", name);
+      options.rollback().prepare(flow, "call", name);
       if (recorded == null) { // a repeated call reuses its entries
-        int records = 1 + flow.rollback.missing(name, options.rollback);
+        int records = 1 + flow.rollback.missing(name, options.rollback());
         flow.checkRoom("call", name, records + children.size() - flow.children(name).size());
       }
       throw begin(flow, wait, children, options);
@@ -69,26 +72,26 @@ final class ChildCalls {
   }
 
   private static Error begin(
-      Flow flow, Map<String, Object> wait, List<Outgoing> children, ChildCallOptions options) {
+      Flow flow, Map<String, Object> wait, List<Outgoing> children, Options options) {
     flow.called = children;
-    flow.callOptions = options.rollback;
+    flow.callOptions = options.rollback();
     wait.put("Children", children.stream().map(Outgoing::fields).toList());
-    if (!options.isSingle) {
+    if (!options.isSingle()) {
       List<String> bodies = children.stream().map(child -> child.body).toList();
       wait.put("Meta", Json.write(Map.of("columns", ItemColumns.digests(bodies))));
     }
     if (flow.job.host.canPostpone()) {
       wait.put("Postpone", true);
     }
-    options.rollback.addTo(wait);
-    return Waits.begin(flow, wait, options.timeout, options.isStoppable);
+    options.rollback().addTo(wait);
+    return Waits.begin(flow, wait, options.timeout(), options.isStoppable());
   }
 
   /** After a stop, neither changed items nor an unreadable result may prevent the clean-up. */
   private static <I, O> List<ChildResult<O>> results(
       Flow flow,
       String name,
-      JobQueue<I, O> to,
+      QueueRef<I, O> to,
       Collection<Message<I>> messages,
       boolean isStopped) {
     List<Integer> positions =
@@ -112,7 +115,7 @@ final class ChildCalls {
               isStopped
                   ? UnsavedValue.decode("The result", end.text("Value"), to.results)
                   : flow.decode(end, to.results);
-          results.add(new ChildResult<>(value, null));
+          results.add(JOBS.newChildResult(value, null));
         } catch (FastQueueException e) {
           reason = "invalid_result: " + e.getMessage();
         }
@@ -120,16 +123,16 @@ final class ChildCalls {
       if (!reason.isEmpty()) {
         int index = isMatched ? i : end.count("Index");
         String advice = reason.equals(TOO_LARGE) ? roomAdvice : "";
-        var failure = new ChildFailed(name, index, end.text("MessageId"), reason, advice);
-        failure.isTechnical = isTechnical;
-        results.add(new ChildResult<>(null, flow.failureSends.raise(name, failure)));
+        var failure = JOBS.newChildFailed(name, index, end.text("MessageId"), reason, advice);
+        JOBS.setTechnical(failure, isTechnical);
+        results.add(JOBS.newChildResult(null, flow.failureSends.raise(name, failure)));
       }
     }
     return List.copyOf(results);
   }
 
   private static <I> List<Outgoing> children(
-      Flow flow, JobQueue<I, ?> to, Collection<Message<I>> messages) {
+      Flow flow, QueueRef<I, ?> to, Collection<Message<I>> messages) {
     List<Outgoing> children =
         messages.stream().map(m -> to.outgoing(m.data(), m.options()).to(to)).toList();
     long bytes = children.stream().mapToLong(Outgoing::size).sum();
@@ -157,7 +160,7 @@ final class ChildCalls {
       if (child.option("MessageDeduplicationId") != null || child.option("IfExists") != null) {
         throw Errors.invalid("A child takes neither key nor ifExists.");
       }
-      JobSet.noteFollowUp(flow.job, child);
+      JOBS.noteFollowUp(flow.job.view, child);
     }
     flow.job.settings.tracing.inject(children);
     return children;

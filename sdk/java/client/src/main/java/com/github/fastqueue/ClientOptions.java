@@ -7,17 +7,8 @@ import javax.net.ssl.SSLContext;
 
 /** The addresses, the credential and the timeouts of a client. Null means the default. */
 public final class ClientOptions {
-  String url;
-  String apiKey;
-  Path apiKeyFile;
-  Path caFile;
-  Path certFile;
-  SSLContext sslContext;
-  Duration timeout;
-  Duration retryTimeout;
-  Codec codec;
-  Tracer tracer;
-  Consumer<Runnable> aroundCreate;
+
+  final Settings.Given given = new Settings.Given();
 
   ClientOptions() {}
 
@@ -26,7 +17,7 @@ public final class ClientOptions {
    * else http://127.0.0.1:9080.
    */
   public ClientOptions url(String url) {
-    this.url = url;
+    given.url = url;
     return this;
   }
 
@@ -35,7 +26,7 @@ public final class ClientOptions {
    * or FASTQUEUE_TOKEN.
    */
   public ClientOptions apiKey(String apiKey) {
-    this.apiKey = apiKey;
+    given.apiKey = apiKey;
     return this;
   }
 
@@ -44,7 +35,7 @@ public final class ClientOptions {
    * #apiKey}. Default: FASTQUEUE_API_KEY_FILE, unless you give a key.
    */
   public ClientOptions apiKeyFile(Path apiKeyFile) {
-    this.apiKeyFile = apiKeyFile;
+    given.apiKeyFile = apiKeyFile;
     return this;
   }
 
@@ -53,7 +44,7 @@ public final class ClientOptions {
    * Default: FASTQUEUE_CA_FILE.
    */
   public ClientOptions caFile(Path caFile) {
-    this.caFile = caFile;
+    given.caFile = caFile;
     return this;
   }
 
@@ -61,19 +52,19 @@ public final class ClientOptions {
    * One PEM file with a client certificate and its key in PKCS #8. Default: FASTQUEUE_CERT_FILE.
    */
   public ClientOptions certFile(Path certFile) {
-    this.certFile = certFile;
+    given.certFile = certFile;
     return this;
   }
 
   /** Your own TLS settings, which replace {@link #caFile} and {@link #certFile}. Default: none. */
   public ClientOptions sslContext(SSLContext sslContext) {
-    this.sslContext = sslContext;
+    given.sslContext = sslContext;
     return this;
   }
 
   /** The time for one attempt at one node. A call with retries can take longer. Default: 10 s. */
   public ClientOptions timeout(Duration timeout) {
-    this.timeout = timeout;
+    given.timeout = timeout;
     return this;
   }
 
@@ -83,7 +74,7 @@ public final class ClientOptions {
    * 10 s.
    */
   public ClientOptions retryTimeout(Duration retryTimeout) {
-    this.retryTimeout = retryTimeout;
+    given.retryTimeout = retryTimeout;
     return this;
   }
 
@@ -91,13 +82,13 @@ public final class ClientOptions {
    * Converts payloads, results, signals and the values of steps. Default: {@link Codec#standard}.
    */
   public ClientOptions codec(Codec codec) {
-    this.codec = codec;
+    given.codec = codec;
     return this;
   }
 
   /** Records sends, jobs and steps, such as an {@link OpenTelemetryTracer}. Default: none. */
   public ClientOptions tracer(Tracer tracer) {
-    this.tracer = tracer;
+    given.tracer = tracer;
     return this;
   }
 
@@ -106,7 +97,7 @@ public final class ClientOptions {
    * the cluster is down during its start. Default: none.
    */
   public ClientOptions aroundCreate(Consumer<Runnable> runner) {
-    this.aroundCreate = runner;
+    given.aroundCreate = runner;
     return this;
   }
 }

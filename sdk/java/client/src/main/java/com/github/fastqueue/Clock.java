@@ -1,5 +1,6 @@
 package com.github.fastqueue;
 
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
@@ -23,5 +24,12 @@ final class Clock {
 
   static void sleep(double seconds) throws InterruptedException {
     TimeUnit.NANOSECONDS.sleep(nanos(seconds));
+  }
+
+  /** Unlike a sleep, this ignores interrupts. */
+  static void pause(double seconds) {
+    new CompletableFuture<Void>()
+        .completeOnTimeout(null, nanos(seconds), TimeUnit.NANOSECONDS)
+        .join();
   }
 }

@@ -1,5 +1,7 @@
 package com.github.fastqueue;
 
+import static com.github.fastqueue.Access.ERRORS;
+
 import com.github.fastqueue.SendRequest.Result;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -89,7 +91,7 @@ final class Combiner {
       }
     } catch (InterruptedException e) { // the caller has given up, maybe on a frozen node
       api.leaveNode(send.target.node());
-      throw Errors.interrupted(e).inDoubt(abandon(send));
+      throw ERRORS.inDoubt(Errors.interrupted(e), abandon(send));
     }
     Batch batch = send.batch;
     if (batch == null) {
@@ -112,9 +114,9 @@ final class Combiner {
       }
       batch.results = batch.request.run();
     } catch (FastQueueException e) {
-      if (!isShared || e.is("interrupted")) {
+      if (!isShared || e.code().equals("interrupted")) {
         abandon(send);
-        throw e.inDoubt(isShared || e.isInDoubt());
+        throw ERRORS.inDoubt(e, isShared || Errors.isInDoubt(e));
       }
       batch.error = e;
     } catch (RuntimeException | Error e) {
@@ -128,9 +130,9 @@ final class Combiner {
   /** One message can cause the rejection of a request, and the others must not get its error. */
   private static Result shareOfError(Throwable cause) {
     if (cause instanceof FastQueueException error) {
-      boolean isFinal = error.status > 0 && !(error instanceof FastQueueException.Unavailable);
+      boolean isFinal = error.status() > 0 && !(error instanceof FastQueueException.Unavailable);
       // Every node rejects invalid content, so no attempt has stored it.
-      if (isFinal && (!error.isInDoubt() || error.is("invalid"))) {
+      if (isFinal && (!Errors.isInDoubt(error) || error.code().equals("invalid"))) {
         return null;
       }
       boolean isOfContent =
@@ -143,7 +145,7 @@ final class Combiner {
     FastQueueException unconfirmed =
         Errors.noResponse("No node has confirmed the request that this send shared with others.");
     unconfirmed.initCause(cause);
-    throw unconfirmed.inDoubt(true);
+    throw ERRORS.inDoubt(unconfirmed, true);
   }
 
   private synchronized void join(Send send) {

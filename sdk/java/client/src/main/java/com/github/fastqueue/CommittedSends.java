@@ -15,11 +15,11 @@ final class CommittedSends {
   private static final int MAX_BYTES = 32 << 20;
   private static final double PAUSE_SECONDS = 1;
 
-  private final JobQueue<?, ?> queue;
+  private final QueueRef<?, ?> queue;
   private final Deque<Send> line = new ArrayDeque<>();
   private long bytes;
 
-  CommittedSends(JobQueue<?, ?> queue) {
+  CommittedSends(QueueRef<?, ?> queue) {
     this.queue = queue;
   }
 
@@ -68,7 +68,7 @@ final class CommittedSends {
     for (Send next = advance(false); next != null; ) {
       boolean isOver = next.attempt();
       if (!isOver) {
-        Saves.pause(PAUSE_SECONDS);
+        Clock.pause(PAUSE_SECONDS);
       }
       next = advance(isOver);
     }
@@ -108,8 +108,7 @@ final class CommittedSends {
 
     private FastQueueException request() {
       try {
-        var request =
-            new SendRequest(queue.client.api, queue.path(), List.of(message), idempotencyKey);
+        var request = new SendRequest(queue.api, queue.path(), List.of(message), idempotencyKey);
         SendRequest.Result result = request.run().get(0);
         if (!result.isInDoubt()) {
           idempotencyKey = UUID.randomUUID().toString(); // the old one may repeat a rejection

@@ -1,6 +1,5 @@
 package com.github.fastqueue;
 
-import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -62,23 +61,11 @@ public final class DeployCheck implements AutoCloseable {
     }
   }
 
-  /** Returns what a node might respond to a write. An earlier run has created the job's sets. */
-  static Fields insteadOfWrite(Api api, Request write) {
-    if (!write.path().startsWith("/v1/sets")) {
-      return Recording.success(write);
-    }
-    String path =
-        write.body() instanceof Map<?, ?> set
-            ? write.path() + "/" + set.get("name")
-            : write.path().replaceFirst("/seal$", "");
-    return api.call(Request.get(path, "name"));
-  }
-
   private boolean passes(Shift.Assignment assignment, int size) {
-    JobQueue<?, ?> queue = assignment.queue();
+    QueueRef<?, ?> queue = assignment.queue();
     Fields details;
     try {
-      details = QueueSetup.details(queue.client.api, queue.name());
+      details = queue.api.queueDetails(queue.name());
     } catch (FastQueueException.NotFound e) {
       report.accept(queue.name() + ": the cluster has no such queue yet.");
       return true;

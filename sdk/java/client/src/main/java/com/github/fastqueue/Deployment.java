@@ -47,7 +47,7 @@ public final class Deployment {
       ZoneId zone,
       I data,
       Consumer<SendOptions> options) {
-    Outgoing message = queue.outgoing(data, options);
+    Outgoing message = queue.ref.outgoing(data, options);
     schedules.put(name, Schedules.declare(name, cron, zone, queue.name(), message));
   }
 

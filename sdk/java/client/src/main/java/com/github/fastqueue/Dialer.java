@@ -95,7 +95,7 @@ final class Dialer {
           return ended;
         }
         FastQueueException error = ended.ended.join();
-        hasResponse |= error.status > 0;
+        hasResponse |= error.status() > 0;
         if (!(error instanceof FastQueueException.Auth)) {
           errors.add(error);
         } else if (settings.credential.authorization().equals(ended.authorization)) {

@@ -1,5 +1,7 @@
 package com.github.fastqueue;
 
+import static com.github.fastqueue.Access.JOBS;
+
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -48,7 +50,7 @@ record Ending(
   }
 
   /** Throws GiveUp for a result that cannot be stored, because another attempt would fail, too. */
-  static Ending afterReturn(Job job, Object value, Format<?> results) {
+  static Ending afterReturn(JobRun job, Object value, Format<?> results) {
     if (job.message.has("Steps") && job.diedIn().isEmpty()) {
       job.flow().guard.checkReturn();
     }
@@ -74,9 +76,9 @@ record Ending(
   }
 
   /** Logs why a job has failed. Returns null if the worker no longer has its message. */
-  static Ending afterError(Job job, Throwable error) {
+  static Ending afterError(JobRun job, Throwable error) {
     String cause = job.cancellation.cause();
-    if (JobCancelled.LEASE_LOST.equals(cause)) {
+    if (Cancellation.LEASE_LOST.equals(cause)) {
       return null;
     }
     if (isStop(job, error)) {
@@ -86,7 +88,7 @@ record Ending(
       return afterHandlersFailure(job, error);
     }
     Flow flow = job.usedFlow();
-    Throwable decision = Reason.decision(error);
+    Throwable decision = Causes.decision(error);
     // Without a flow, only the checks of the payload give this reason. A newer worker may read it.
     boolean isMisfit = flow == null && Reason.describe(error).startsWith("invalid_payload:");
     if (decision instanceof GiveUp && !isMisfit) {
@@ -94,14 +96,14 @@ record Ending(
       return technicalDeath(Reason.describe(error))
           .with(flow == null ? Map.of() : flow.voidedByRetry(error));
     }
-    if (JobCancelled.DRAINED.equals(cause)) {
+    if (Cancellation.DRAINED.equals(cause)) {
       Log.warn(job + " returns to its queue, because the worker is stopping");
       return UNUSED;
     }
     if (decision instanceof RetryAfter retry) {
       var delay =
           Map.<String, Object>of("DelaySeconds", Checks.wholeSeconds("delay", retry.delay()));
-      if (retry.isSnooze()) {
+      if (JOBS.isSnooze(retry)) {
         return returned(delay);
       }
       Log.warn(job + " has failed: " + Reason.describe(error));
@@ -116,20 +118,20 @@ record Ending(
   }
 
   /** Reports whether an error is an uncaught FlowFailure or the user's GiveUp, which roll back. */
-  static boolean isHandlersFailure(Job job, Throwable error) {
+  static boolean isHandlersFailure(JobRun job, Throwable error) {
     Flow flow = job.usedFlow();
     if (flow == null) { // frameworks, such as the starter, check payloads inside the handler
-      return GiveUp.isFromUser(error) && !Reason.describe(error).startsWith("invalid_payload:");
+      return JOBS.isFromUser(error) && !Reason.describe(error).startsWith("invalid_payload:");
     }
-    return GiveUp.isFromUser(error) || flow.uncaught(error) != null;
+    return JOBS.isFromUser(error) || flow.uncaught(error) != null;
   }
 
   /** Reports whether a decision or a deadline is the cause of a {@link #isHandlersFailure}. */
-  static boolean isDecided(Job job, Throwable error) {
-    return GiveUp.isFromUser(error) || !job.flow().uncaughtFailure(error).isTechnical;
+  static boolean isDecided(JobRun job, Throwable error) {
+    return JOBS.isFromUser(error) || !JOBS.isTechnical(job.flow().uncaughtFailure(error));
   }
 
-  private static Ending afterHandlersFailure(Job job, Throwable error) {
+  private static Ending afterHandlersFailure(JobRun job, Throwable error) {
     boolean rollsBack = job.flow().rollback.canRollBack();
     boolean isDecided = isDecided(job, error);
     String fate = job + (rollsBack && isDecided ? " rolls back" : " is dead");
@@ -146,10 +148,10 @@ record Ending(
   }
 
   /** Reports whether an error is the job's stop or follows its interruption, and so no failure. */
-  static boolean isStop(Job job, Throwable error) {
+  static boolean isStop(JobRun job, Throwable error) {
     Flow flow = job.usedFlow();
     return job.isInterrupted
-        || (flow != null && !flow.hasEnded() && Reason.chain(error).contains(flow.stopped));
+        || (flow != null && !flow.hasEnded() && Causes.chain(error).contains(flow.stopped));
   }
 
   boolean isDone() {
@@ -175,7 +177,7 @@ record Ending(
   }
 
   /** Lets a wait replace the stored progress with that of this run. Other endings stay the same. */
-  Ending withProgress(Job job) {
+  Ending withProgress(JobRun job) {
     return withWaitField("Progress", job.progress);
   }
 
@@ -189,12 +191,12 @@ record Ending(
   }
 
   /** Tells the cluster which sends a failed job has not read, so that a delete can keep them. */
-  Ending withUnreadSignals(Job job) {
+  Ending withUnreadSignals(JobRun job) {
     boolean isNeeded = fields.containsKey("Error") && hasSentSignals(job);
     return isNeeded ? with(Map.of("UnreadSignals", job.flow().waits.unreadSignals())) : this;
   }
 
-  private static boolean hasSentSignals(Job job) {
+  private static boolean hasSentSignals(JobRun job) {
     return job.message.list("Steps").stream().anyMatch(WaitRecords::isSentSignal);
   }
 
@@ -215,7 +217,7 @@ record Ending(
       isOptional |= e.getCause() instanceof CheckedCodec.Changes; // any listener has a return type
     }
     if (!isOptional) {
-      throw new GiveUp(problem).fromLibrary();
+      throw JOBS.fromLibrary(new GiveUp(problem));
     }
     return UnsavedValue.marker(problem);
   }

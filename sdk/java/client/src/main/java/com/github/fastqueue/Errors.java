@@ -1,5 +1,8 @@
 package com.github.fastqueue;
 
+import static com.github.fastqueue.Access.ERRORS;
+
+import com.github.fastqueue.ErrorAccess.ErrorKind;
 import java.net.ConnectException;
 import java.net.http.HttpConnectTimeoutException;
 import java.net.http.HttpResponse;
@@ -30,19 +33,30 @@ final class Errors {
   private Errors() {}
 
   static FastQueueException invalid(String detail) {
-    return new FastQueueException.Invalid("invalid", detail);
+    return ERRORS.create(ErrorKind.INVALID, "invalid", detail);
   }
 
   static FastQueueException noResponse(String detail) {
-    return new FastQueueException.Unavailable("no_response", detail);
+    return ERRORS.create(ErrorKind.UNAVAILABLE, "no_response", detail);
   }
 
   /** Also sets the interrupt status of the thread again. */
   static FastQueueException interrupted(InterruptedException cause) {
     Thread.currentThread().interrupt();
-    var error = new FastQueueException("interrupted", "The thread was interrupted.");
+    var error = ERRORS.create(ErrorKind.OTHER, "interrupted", "The thread was interrupted.");
     error.initCause(cause);
     return error;
+  }
+
+  /** Reports whether the call may have had its effect. */
+  static boolean isInDoubt(FastQueueException error) {
+    return error.outcome() == FastQueueException.Outcome.UNKNOWN;
+  }
+
+  /** Reports whether the same call can succeed in a moment, or at another node. */
+  static boolean isTemporary(FastQueueException error) {
+    return error instanceof FastQueueException.Unavailable
+        && (error.status() != 507 || error.code().equals("bad_gateway"));
   }
 
   static RuntimeException unchecked(Throwable error) {
@@ -62,27 +76,27 @@ final class Errors {
         isExplained || !ADVICE.containsKey(code) ? given : given + " " + ADVICE.get(code);
     FastQueueException error =
         switch (code) {
-          case "queue_full" -> new FastQueueException.QueueFull(code, detail);
-          case "upgrade_unfinished" -> new FastQueueException.Upgrade(detail);
-          case "https_required" -> new FastQueueException.Invalid(code, detail);
+          case "queue_full" -> ERRORS.create(ErrorKind.QUEUE_FULL, code, detail);
+          case "upgrade_unfinished" -> ERRORS.upgrade(detail);
+          case "https_required" -> ERRORS.create(ErrorKind.INVALID, code, detail);
           default ->
               switch (status) {
-                case 400, 413 -> new FastQueueException.Invalid(code, detail);
-                case 401, 403 -> new FastQueueException.Auth(code, detail);
-                case 404 -> new FastQueueException.NotFound(code, detail);
-                case 409 -> new FastQueueException.Conflict(code, detail);
-                default -> new FastQueueException.Unavailable(code, detail);
+                case 400, 413 -> ERRORS.create(ErrorKind.INVALID, code, detail);
+                case 401, 403 -> ERRORS.create(ErrorKind.AUTH, code, detail);
+                case 404 -> ERRORS.create(ErrorKind.NOT_FOUND, code, detail);
+                case 409 -> ERRORS.create(ErrorKind.CONFLICT, code, detail);
+                default -> ERRORS.create(ErrorKind.UNAVAILABLE, code, detail);
               };
         };
-    return error.withStatus(status);
+    return ERRORS.withStatus(error, status);
   }
 
   /** Returns the error for the fields of an error of the API. */
   static FastQueueException of(int status, Fields fields) {
     FastQueueException error = of(status, fields.text("code"), fields.text("detail"));
-    error.requestId = fields.text("request_id");
-    error.retryAfter = (double) fields.number("retry_after");
-    return error.inDoubt(fields.text("outcome").equals("unknown"));
+    ERRORS.setRequestId(error, fields.text("request_id"));
+    ERRORS.setRetryAfter(error, (double) fields.number("retry_after"));
+    return ERRORS.inDoubt(error, fields.text("outcome").equals("unknown"));
   }
 
   /** Returns the error of a request for one more caller, with the stack of that caller. */
@@ -90,15 +104,15 @@ final class Errors {
     FastQueueException copy =
         switch (error) {
           case FastQueueException.Unavailable _ ->
-              new FastQueueException.Unavailable(error.code, "");
-          case FastQueueException.Invalid _ -> new FastQueueException.Invalid(error.code, "");
-          case FastQueueException.Auth _ -> new FastQueueException.Auth(error.code, "");
-          default -> of(error.status, error.code, "");
+              ERRORS.create(ErrorKind.UNAVAILABLE, error.code(), "");
+          case FastQueueException.Invalid _ -> ERRORS.create(ErrorKind.INVALID, error.code(), "");
+          case FastQueueException.Auth _ -> ERRORS.create(ErrorKind.AUTH, error.code(), "");
+          default -> of(error.status(), error.code(), "");
         };
-    copy.detail = error.detail;
-    copy.requestId = error.requestId;
-    copy.retryAfter = error.retryAfter;
-    return copy.withStatus(error.status).inDoubt(error.isInDoubt());
+    ERRORS.setDetail(copy, ERRORS.detail(error));
+    ERRORS.setRequestId(copy, error.requestId());
+    ERRORS.setRetryAfter(copy, ERRORS.retryAfter(error));
+    return ERRORS.inDoubt(ERRORS.withStatus(copy, error.status()), isInDoubt(error));
   }
 
   static FastQueueException ofEntry(Fields failed) {
@@ -127,13 +141,15 @@ final class Errors {
     FastQueueException error;
     if (isOfApi(fields)) {
       error = of(status, fields);
-      error.retryAfter = pause;
+      ERRORS.setRetryAfter(error, pause);
       return error;
     }
     if (status >= 500 || status == 408 || status == 429) {
       error =
-          new FastQueueException.Unavailable(
-              "bad_gateway", "The proxy at " + url + " has no response from a node.");
+          ERRORS.create(
+              ErrorKind.UNAVAILABLE,
+              "bad_gateway",
+              "The proxy at " + url + " has no response from a node.");
     } else if (status == 431) {
       error = badResponse("The headers are too large for " + url + ". Check the API key or token.");
     } else if (status == 413) {
@@ -142,18 +158,19 @@ final class Errors {
     } else {
       error = badResponse(url + " does not respond like FastQueue. Check FASTQUEUE_URL.");
     }
-    error.retryAfter = Math.min(pause, LONGEST_PROXY_PAUSE);
-    return error.withStatus(status).inDoubt(status < 300 || status >= 500);
+    ERRORS.setRetryAfter(error, Math.min(pause, LONGEST_PROXY_PAUSE));
+    return ERRORS.inDoubt(ERRORS.withStatus(error, status), status < 300 || status >= 500);
   }
 
   /** Returns the error for a connection that has failed. */
   static FastQueueException ofConnection(String url, Throwable cause, boolean maybeSent) {
     boolean wasSent = maybeSent;
     String why = cause.getClass().getSimpleName();
-    for (Throwable one : Reason.chain(cause)) {
+    for (Throwable one : Causes.chain(cause)) {
       why = one.getMessage() == null ? why : one.getMessage();
       if (one instanceof CertificateException) {
-        return new FastQueueException.Invalid(
+        return ERRORS.create(
+            ErrorKind.INVALID,
             "certificate",
             "The certificate of "
                 + url
@@ -165,22 +182,25 @@ final class Errors {
         return badResponse(url + " does not use TLS. Use http:// in FASTQUEUE_URL.");
       }
       if (one instanceof SSLHandshakeException && why.contains("fatal alert")) {
-        return new FastQueueException.Invalid(
-            "certificate", url + " has refused TLS: " + why + ". Check FASTQUEUE_CERT_FILE.");
+        return ERRORS.create(
+            ErrorKind.INVALID,
+            "certificate",
+            url + " has refused TLS: " + why + ". Check FASTQUEUE_CERT_FILE.");
       }
       wasSent &= !(one instanceof ConnectException || one instanceof HttpConnectTimeoutException);
     }
-    return noResponse(
+    return ERRORS.inDoubt(
+        noResponse(
             "No response from "
                 + url
                 + ": "
                 + why
-                + ". Check that a node runs there, or set FASTQUEUE_URL.")
-        .inDoubt(wasSent);
+                + ". Check that a node runs there, or set FASTQUEUE_URL."),
+        wasSent);
   }
 
   static FastQueueException badResponse(String detail) {
-    return new FastQueueException.Invalid("bad_response", detail);
+    return ERRORS.create(ErrorKind.INVALID, "bad_response", detail);
   }
 
   /**
@@ -188,35 +208,39 @@ final class Errors {
    * had an effect. 408 and 429 only ask for patience.
    */
   static boolean isRejection(FastQueueException error) {
-    int status = error.status;
-    return status >= 300 && status < 500 && status != 408 && status != 429 && !error.isInDoubt();
+    int status = error.status();
+    return status >= 300 && status < 500 && status != 408 && status != 429 && !isInDoubt(error);
   }
 
   /** Reports whether another address could respond in another way. */
   static boolean isOfAddress(FastQueueException error) {
-    return (error.is("bad_response") || error.is("certificate"))
-        && error.status != 413
-        && error.status != 431;
+    return (error.code().equals("bad_response") || error.code().equals("certificate"))
+        && error.status() != 413
+        && error.status() != 431;
   }
 
   /**
    * Returns the error for a client that has reached a node before, so that its address is right.
    */
   static FastQueueException asOutage(String url, FastQueueException error) {
-    if (!error.is("bad_response") || !isOfAddress(error)) {
+    if (!error.code().equals("bad_response") || !isOfAddress(error)) {
       return error;
     }
     var outage =
-        new FastQueueException.Unavailable(
-            error.code,
+        ERRORS.create(
+            ErrorKind.UNAVAILABLE,
+            error.code(),
             "The response from " + url + " does not come from a node. Check the proxy there.");
-    outage.retryAfter = error.retryAfter;
-    return outage.withStatus(error.status).inDoubt(error.status == 0 || error.isInDoubt());
+    ERRORS.setRetryAfter(outage, ERRORS.retryAfter(error));
+    return ERRORS.inDoubt(
+        ERRORS.withStatus(outage, error.status()), error.status() == 0 || isInDoubt(error));
   }
 
   /** Adds the name of a missing queue, which nodes leave out. */
   static FastQueueException nameQueue(FastQueueException error, String queue) {
-    error.detail = error.detail.replace("Queue not found.", "Queue \"" + queue + "\" not found.");
+    ERRORS.setDetail(
+        error,
+        ERRORS.detail(error).replace("Queue not found.", "Queue \"" + queue + "\" not found."));
     return error;
   }
 
@@ -224,8 +248,7 @@ final class Errors {
   static FastQueueException clearest(List<FastQueueException> errors) {
     return Collections.max(
         errors,
-        Comparator.comparing(FastQueueException::isTemporary)
-            .thenComparingInt(FastQueueException::status));
+        Comparator.comparing(Errors::isTemporary).thenComparingInt(FastQueueException::status));
   }
 
   /**
@@ -233,7 +256,9 @@ final class Errors {
    */
   static double pause(FastQueueException error, int failures) {
     double seconds =
-        error.retryAfter > 0 ? error.retryAfter : Math.min(0.05 * Math.pow(2, failures), 1);
+        ERRORS.retryAfter(error) > 0
+            ? ERRORS.retryAfter(error)
+            : Math.min(0.05 * Math.pow(2, failures), 1);
     return seconds * ThreadLocalRandom.current().nextDouble(0.5, 1.5);
   }
 

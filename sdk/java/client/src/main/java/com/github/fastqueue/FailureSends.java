@@ -36,7 +36,7 @@ final class FailureSends {
   /** Call it with the error that has ended the handler. It ends the run if the save fails. */
   void save(Throwable error) {
     Raised cause =
-        Reason.chain(error).stream()
+        Causes.chain(error).stream()
             .filter(raised::containsKey)
             .findFirst()
             .map(raised::get)

@@ -18,6 +18,10 @@ import java.util.stream.Stream;
 public final class FastQueue {
   private static final ThreadLocal<Boolean> IS_IMMEDIATE = ThreadLocal.withInitial(() -> false);
 
+  static {
+    Access.Registry.register(new ErrorBridge(), new JobBridge());
+  }
+
   final Settings settings;
   final Api api;
   final Combiner combiner;
@@ -32,7 +36,7 @@ public final class FastQueue {
   volatile Framework framework; // or null
 
   private FastQueue(ClientOptions options) {
-    settings = new Settings(options, System.getenv());
+    settings = new Settings(options.given, System.getenv());
     api = new Api(settings);
     combiner = new Combiner(api);
   }

@@ -50,20 +50,7 @@ public class FastQueueException extends RuntimeException {
   @Override
   public String getMessage() {
     String text = status > 0 ? status + " " + code + ": " + detail : detail;
-    return isInDoubt() ? text + " (The call may have had its effect.)" : text;
-  }
-
-  boolean is(String code) {
-    return this.code.equals(code);
-  }
-
-  boolean isInDoubt() {
-    return outcome == Outcome.UNKNOWN;
-  }
-
-  /** Reports whether the same call can succeed in a moment, or at another node. */
-  boolean isTemporary() {
-    return this instanceof Unavailable && (status != 507 || is("bad_gateway"));
+    return outcome == Outcome.UNKNOWN ? text + " (The call may have had its effect.)" : text;
   }
 
   FastQueueException inDoubt(boolean isInDoubt) {

@@ -1,5 +1,7 @@
 package com.github.fastqueue;
 
+import static com.github.fastqueue.Access.JOBS;
+
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -33,7 +35,7 @@ final class Flow {
 
     /** Makes the job dead, because each run would make the same mistake. */
     static End invalid(String reason) {
-      return of(new GiveUp("invalid_step: " + reason).fromLibrary());
+      return of(JOBS.fromLibrary(new GiveUp("invalid_step: " + reason)));
     }
 
     boolean isWait() {
@@ -48,9 +50,9 @@ final class Flow {
       if (isWait()) {
         return -1;
       }
-      return error == null || Reason.isSnooze(error)
+      return error == null || Causes.isSnooze(error)
           ? 0
-          : Reason.decision(error) instanceof GiveUp ? 2 : 1;
+          : Causes.decision(error) instanceof GiveUp ? 2 : 1;
     }
   }
 
@@ -62,7 +64,7 @@ final class Flow {
   private static final long BRANCH_PAUSE_MILLIS = 1000;
   private static final long SIBLINGS_MILLIS = 10_000;
 
-  final Job job;
+  final JobRun job;
   final int maxAttempts;
   final WaitRecords waits;
   final ReplayGuard guard;
@@ -123,7 +125,7 @@ final class Flow {
   private volatile End misfit; // for a signal that does not fit
   private volatile Map<String, Object> misfitFields;
 
-  Flow(Job job, boolean isClosed, boolean hasReturned) {
+  Flow(JobRun job, boolean isClosed, boolean hasReturned) {
     this.job = job;
     this.isClosed = isClosed;
     this.hasReturned = hasReturned;
@@ -194,7 +196,7 @@ final class Flow {
       if (INSIDE.get() != null && !Step.isCaller()) {
         throw replay(); // the check may have seen the transaction of the suspended step
       }
-      throw reject(what + " cannot begin: " + Reason.message(e));
+      throw reject(what + " cannot begin: " + Causes.message(e));
     }
     if (noun.equals("wait") || isRestart) {
       return null;
@@ -467,8 +469,8 @@ final class Flow {
       end(end);
     }
     return ended != null && ended.error() instanceof JobCancelled told
-        ? new JobCancelled(told.getMessage())
-        : new RunEnded();
+        ? JOBS.newJobCancelled(told.getMessage())
+        : JOBS.newRunEnded();
   }
 
   Error reject(String reason) {
@@ -684,7 +686,7 @@ final class Flow {
   /** Returns the failure of an entry that is the handler's error or its cause, or null. */
   FlowFailure uncaughtFailure(Throwable error) {
     return locked(() -> {
-      for (Throwable one : ended == null ? Reason.chain(error) : List.<Throwable>of()) {
+      for (Throwable one : ended == null ? Causes.chain(error) : List.<Throwable>of()) {
         if (one instanceof FlowFailure failure && names.contains(failure.name())) {
           return failure;
         }

@@ -1,5 +1,7 @@
 package com.github.fastqueue;
 
+import static com.github.fastqueue.Access.JOBS;
+
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -29,9 +31,9 @@ final class FollowUps {
 
   synchronized void add(Outgoing next) {
     if (jobs.size() == MAX_JOBS || bytes + next.size() > Outgoing.MAX_BYTES) {
-      throw new GiveUp(
-              "A job can have 500 follow-up jobs with 1 MiB together. Send more with queue.sendMany.")
-          .fromLibrary();
+      throw JOBS.fromLibrary(
+          new GiveUp(
+              "A job can have 500 follow-up jobs with 1 MiB together. Send more with queue.sendMany."));
     }
     jobs.add(next);
     bytes += next.size();

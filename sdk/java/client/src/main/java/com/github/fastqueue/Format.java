@@ -1,5 +1,8 @@
 package com.github.fastqueue;
 
+import static com.github.fastqueue.Access.ERRORS;
+
+import com.github.fastqueue.ErrorAccess.ErrorKind;
 import java.lang.reflect.GenericArrayType;
 import java.lang.reflect.ParameterizedType;
 import java.lang.reflect.RecordComponent;
@@ -101,7 +104,7 @@ record Format<T>(String what, Type type, Codec codec) {
     } catch (Exception | StackOverflowError e) {
       String advice = isLazyEntity(e) ? " Use an ID or a record instead of an entity." : "";
       throw misfit(
-          "cannot be JSON of " + type.getTypeName() + ": " + Reason.message(e) + advice, e);
+          "cannot be JSON of " + type.getTypeName() + ": " + Causes.message(e) + advice, e);
     }
     Text.checkedSize(what, text);
     return text;
@@ -141,7 +144,7 @@ record Format<T>(String what, Type type, Codec codec) {
       value = (T) (codec == null ? text : withCodec.call());
     } catch (Exception | StackOverflowError e) {
       String advice = text.equals(Json.untyped(text)) ? " For plain text, use textQueue." : "";
-      throw misfit("does not fit " + type.getTypeName() + ": " + Reason.message(e) + advice, e);
+      throw misfit("does not fit " + type.getTypeName() + ": " + Causes.message(e) + advice, e);
     }
     checkPresent(value);
     return value;
@@ -160,12 +163,12 @@ record Format<T>(String what, Type type, Codec codec) {
   }
 
   private static boolean isLazyEntity(Throwable error) {
-    return Reason.chain(error).stream()
+    return Causes.chain(error).stream()
         .anyMatch(one -> one.getClass().getSimpleName().equals("LazyInitializationException"));
   }
 
   private FastQueueException misfit(String problem, Throwable cause) {
-    var error = new FastQueueException.Invalid("invalid_" + what, "The " + what + " " + problem);
+    var error = ERRORS.create(ErrorKind.INVALID, "invalid_" + what, "The " + what + " " + problem);
     error.initCause(cause instanceof StackOverflowError ? null : cause);
     return error;
   }

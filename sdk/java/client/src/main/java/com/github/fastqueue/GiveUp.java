@@ -24,6 +24,6 @@ public class GiveUp extends RuntimeException {
   }
 
   static boolean isFromUser(Throwable error) {
-    return Reason.decision(error) instanceof GiveUp giveUp && !giveUp.isFromLibrary;
+    return Causes.decision(error) instanceof GiveUp giveUp && !giveUp.isFromLibrary;
   }
 }

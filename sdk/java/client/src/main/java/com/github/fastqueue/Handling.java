@@ -1,18 +1,20 @@
 package com.github.fastqueue;
 
+import static com.github.fastqueue.Access.JOBS;
+
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 
 /** A handler with its middleware and its queue. Workers and tests call it. */
 final class Handling<I, O> {
-  private final JobQueue<I, O> queue;
+  private final QueueRef<I, O> queue;
   private final Handler<I, O> handler;
   private final List<Middleware> outer; // the worker can still add some until it starts
   private final List<Middleware> inner;
 
   Handling(
-      JobQueue<I, O> queue, Handler<I, O> handler, List<Middleware> outer, List<Middleware> inner) {
+      QueueRef<I, O> queue, Handler<I, O> handler, List<Middleware> outer, List<Middleware> inner) {
     this.queue = queue;
     this.handler = Objects.requireNonNull(handler, "handler");
     this.outer = outer;
@@ -20,8 +22,8 @@ final class Handling<I, O> {
   }
 
   /** Returns null if the worker no longer has the message. */
-  Ending run(Job job) {
-    Tracer.Span span = job.settings.tracing.process(job);
+  Ending run(JobRun job) {
+    Tracer.Span span = job.settings.tracing.process(job.view);
     Throwable failure = null;
     try {
       return attempt(job);
@@ -34,7 +36,7 @@ final class Handling<I, O> {
   }
 
   /** Throws the error of the job. If its steps have ended the run, they decide. */
-  Ending attempt(Job job) throws Exception {
+  Ending attempt(JobRun job) throws Exception {
     Object value = null;
     job.beganAt = Clock.now();
     job.cancellation.enter();
@@ -48,7 +50,7 @@ final class Handling<I, O> {
       }
     } finally {
       job.cancellation.leave();
-      JobSet.forgetFilling();
+      JOBS.forgetFilling();
       var _ = Thread.interrupted(); // it must not reach the log or the next job
     }
     if (job.close(true)) {
@@ -63,8 +65,8 @@ final class Handling<I, O> {
   }
 
   /** Reports whether the handler's error ends the run. Otherwise, its steps have ended it. */
-  private static boolean endsWith(Job job, Throwable error) {
-    GiveUp death = InTransactionException.asDeath(error);
+  private static boolean endsWith(JobRun job, Throwable error) {
+    GiveUp death = Causes.deathInTransaction(error);
     if (death != null) {
       throw death;
     }
@@ -77,23 +79,23 @@ final class Handling<I, O> {
     return !flow.hasEnded();
   }
 
-  static <I> I payload(JobQueue<I, ?> queue, Job job) {
+  static <I> I payload(QueueRef<I, ?> queue, JobRun job) {
     try {
       return queue.payloads.decodePayload(job.message.text("Body"));
     } catch (FastQueueException e) {
-      throw new GiveUp("invalid_payload: " + e.getMessage()).fromLibrary();
+      throw JOBS.fromLibrary(new GiveUp("invalid_payload: " + e.getMessage()));
     }
   }
 
-  private Object call(Job job, I data, int depth) throws Exception {
+  private Object call(JobRun job, I data, int depth) throws Exception {
     if (depth < outer.size() + inner.size()) {
       Middleware next = depth < outer.size() ? outer.get(depth) : inner.get(depth - outer.size());
-      return next.around(job, job.followUps.repeatable(() -> call(job, data, depth + 1)));
+      return next.around(job.view, job.followUps.repeatable(() -> call(job, data, depth + 1)));
     }
     Object value = null;
     job.wantsRetry = false;
     try {
-      value = handler.handle(data, job);
+      value = handler.handle(data, job.view);
       if (value instanceof GiveUp || value instanceof RetryAfter) {
         throw (RuntimeException) value; // returned instead of thrown
       }
@@ -102,8 +104,8 @@ final class Handling<I, O> {
       job.host.pauseFor(Map.of(job, error));
       if (job.usedFlow() == null || !job.usedFlow().hasEnded()) {
         job.wantsRetry =
-            Reason.decision(error) instanceof RetryAfter retry
-                && (retry.isSnooze() || !job.lastAttempt());
+            Causes.decision(error) instanceof RetryAfter retry
+                && (JOBS.isSnooze(retry) || !job.lastAttempt());
         throw error;
       }
     }
@@ -117,7 +119,7 @@ final class Handling<I, O> {
   static void checkFinished(Object value) {
     String problem = Unfinished.problem(value);
     if (problem != null) {
-      throw new GiveUp("invalid_result: The handler" + problem).fromLibrary();
+      throw JOBS.fromLibrary(new GiveUp("invalid_result: The handler" + problem));
     }
   }
 }

@@ -9,24 +9,24 @@ interface Host {
   /** Returns the setting of the queue, with 0 for no limit. */
   int maxAttempts();
 
-  boolean isStopping(Job job);
+  boolean isStopping(JobRun job);
 
   /**
    * Saves a step with its sends, and waits for that. Returns null, or how the run must end instead.
    */
-  Flow.End save(Job job, Map<String, Object> step, List<Outgoing> sends, boolean isUnexpected);
+  Flow.End save(JobRun job, Map<String, Object> step, List<Outgoing> sends, boolean isUnexpected);
 
   /** Like {@link #save}, for the counter of a step's tries. */
-  Flow.End saveTry(Job job, Map<String, Object> counter, boolean isUnexpected);
+  Flow.End saveTry(JobRun job, Map<String, Object> counter, boolean isUnexpected);
 
   /** Like {@link #saveTry}, before a try of a step with onRollback or commit. */
-  Flow.End saveOptions(Job job, Map<String, Object> counter, RollbackOptions options);
+  Flow.End saveOptions(JobRun job, Map<String, Object> counter, RollbackOptions options);
 
   /** Learns that a step without a saved value is about to run. */
-  default void reached(Job job, String step) {}
+  default void reached(JobRun job, String step) {}
 
   /** Learns that a replay has got to the job's newest record. It has the lock of the flow. */
-  default void reachedNewest(Job job) {}
+  default void reachedNewest(JobRun job) {}
 
   /** Learns that a batch with several groups has paused them all. */
   default void separateGroups() {}
@@ -37,15 +37,15 @@ interface Host {
   }
 
   /** Stores the pauses that the errors of jobs ask for, and waits for that. */
-  default void pauseFor(Map<Job, Throwable> errors) {}
+  default void pauseFor(Map<JobRun, Throwable> errors) {}
 
-  default Object callHandler(List<Job> jobs, Callable<Object> handler) throws Exception {
+  default Object callHandler(List<JobRun> jobs, Callable<Object> handler) throws Exception {
     return handler.call();
   }
 
   default void beforeStep() {}
 
-  default Object callStep(Job job, Callable<Object> function) throws Exception {
+  default Object callStep(JobRun job, Callable<Object> function) throws Exception {
     return function.call();
   }
 
@@ -54,5 +54,5 @@ interface Host {
   default void progressed(String text) {}
 
   /** Takes output that counts, which has no lone surrogates. */
-  default void wrote(Job job, String text) {}
+  default void wrote(JobRun job, String text) {}
 }

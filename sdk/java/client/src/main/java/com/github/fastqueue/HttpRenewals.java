@@ -20,7 +20,7 @@ import java.util.function.Consumer;
 final class HttpRenewals {
   private static final int MAX_BATCH = 1000;
 
-  private final JobQueue<?, ?> queue;
+  private final QueueRef<?, ?> queue;
   private final int visibility;
   private final Loop loop;
   private final Session session;
@@ -29,7 +29,7 @@ final class HttpRenewals {
   private double nextRound = Clock.LONG_AGO; // NEVER while a request is under way
 
   HttpRenewals(
-      JobQueue<?, ?> queue, int visibility, Loop loop, Session session, Consumer<Lease> lost) {
+      QueueRef<?, ?> queue, int visibility, Loop loop, Session session, Consumer<Lease> lost) {
     this.queue = queue;
     this.visibility = visibility;
     this.loop = loop;
@@ -76,7 +76,7 @@ final class HttpRenewals {
     var body = Map.of("Action", "ChangeMessageVisibilityBatch", "Entries", entries);
     var request = new Request("POST", queue.path(), body, Request.Effect.REPEATABLE, "Successful");
     double deadline = Clock.now() + visibility / 10.0;
-    return new Call(queue.client.api, request.waiting(0, deadline).withoutRetry()).run();
+    return new Call(queue.api, request.waiting(0, deadline).withoutRetry()).run();
   }
 
   /** The response is null after an error, which the session's own log already explains. */

@@ -14,13 +14,4 @@ public final class InTransactionException extends IllegalStateException {
             + " send, use queue.sendOnCommit, FastQueueOutbox, or job.send in a listener. If the"
             + " call must happen even after a rollback, wrap it in FastQueue.immediately.");
   }
-
-  /** Returns the death of a job whose error has this cause, or null. */
-  static GiveUp asDeath(Throwable error) {
-    return Reason.chain(error).stream()
-        .filter(InTransactionException.class::isInstance)
-        .map(found -> new GiveUp(found).fromLibrary())
-        .findFirst()
-        .orElse(null);
-  }
 }

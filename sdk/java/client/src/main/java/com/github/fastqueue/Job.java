@@ -56,48 +56,15 @@ public final class Job {
 
   private static final int MAX_PROGRESS_BYTES = 1024;
 
-  final Fields message;
-  final Host host;
-  final Delivery delivery;
-  final Settings settings;
-  final Format<?> payloads;
-  boolean wantsRetry; // the handler's latest call has thrown a RetryAfter that would run it again
-  final FollowUps followUps = new FollowUps();
-  final Pauses pauses = new Pauses();
-  final Cancellation cancellation = new Cancellation();
-  volatile String progress = "";
-  volatile boolean hasProgress;
-  boolean isInBatch;
-  boolean logsStack = true; // false if another job of its batch logs the same error
+  final JobRun run;
 
-  /** The response to a write has said that a rollback waits for the end of this run. */
-  volatile boolean mustRollBack;
-
-  /** The cluster has asked this run to end, because its job is stopped or replaced. */
-  volatile boolean isInterrupted;
-
-  volatile OutputBuffer output; // null until the run writes something
-  volatile double beganAt; // when this run's handler was called
-
-  private final JobQueue<?, ?> queue;
-  private final Object lock =
-      new Object(); // for the fields below, because steps can run in threads
-  private volatile boolean isClosed;
-  private boolean hasReturned;
-  private volatile Flow flow;
-
-  Job(JobQueue<?, ?> queue, Fields message, Host host, Delivery delivery) {
-    this.queue = queue;
-    this.settings = queue.client.settings;
-    this.payloads = queue.payloads;
-    this.message = message;
-    this.host = host;
-    this.delivery = delivery;
+  Job(JobRun run) {
+    this.run = run;
   }
 
   /** Returns the ID of the job, which is the same in every attempt. */
   public String id() {
-    return message.text("MessageId");
+    return run.id();
   }
 
   /**
@@ -105,19 +72,19 @@ public final class Job {
    * #restart}. Before the first restart, it equals {@link #id}.
    */
   public String turnId() {
-    long restarts = message.number("Restarts");
+    long restarts = run.message.number("Restarts");
     return restarts == 0 ? id() : id() + "-" + restarts;
   }
 
   /** Returns the name of its queue. */
   public String queue() {
-    return queue.name();
+    return run.queue();
   }
 
   /** Returns its attributes. Those with a type appear as their text or base64. */
   public Map<String, String> attributes() {
     var all = new LinkedHashMap<String, String>();
-    message
+    run.message
         .part("Attributes")
         .ifPresent(given -> {
           for (String name : given.names()) {
@@ -134,19 +101,17 @@ public final class Job {
 
   /** Returns the number of this attempt, from 1. It is 1 again after each saved step or wait. */
   public int attempt() {
-    return flow != null && flow.hasSaved
-        ? 1
-        : system("ApproximateReceiveCount").map(Integer::parseInt).orElse(1);
+    return run.attempt();
   }
 
   /** Reports whether the job is dead if this attempt fails. That needs {@code maxAttempts}. */
   public boolean lastAttempt() {
-    return (flow != null && flow.hasSaved) ? flow.maxAttempts == 1 : message.has("Confirm");
+    return run.lastAttempt();
   }
 
   /** Returns the latest 10 failed attempts, with the newest one last. */
   public List<Failure> failures() {
-    return message.list("Failures").stream()
+    return run.message.list("Failures").stream()
         .map(f ->
             new Failure(f.text("Error"), f.text("Worker"), f.time("Failed").orElse(Instant.EPOCH)))
         .toList();
@@ -154,32 +119,32 @@ public final class Job {
 
   /** Returns the queue in which the job has died, if it has come to this one as a dead letter. */
   public Optional<String> diedIn() {
-    return system("DeadLetterQueueSource");
+    return run.diedIn();
   }
 
   /** Returns what the job undoes, if it is a compensation. */
   public Optional<Compensates> compensates() {
-    return Compensates.of(message, settings.codec);
+    return Compensates.of(run.message, run.settings.codec);
   }
 
   /** Returns the topic from which the job is a copy. */
   public Optional<String> topic() {
-    return message.optional("Topic");
+    return run.message.optional("Topic");
   }
 
   /** Returns its group. */
   public Optional<String> group() {
-    return system("MessageGroupId");
+    return run.group();
   }
 
   /** Returns its deduplication key. */
   public Optional<String> key() {
-    return system("MessageDeduplicationId");
+    return run.system("MessageDeduplicationId");
   }
 
   /** Returns the name of the set that counts it. */
   public Optional<String> set() {
-    return system("Set");
+    return run.system("Set");
   }
 
   /** Returns how the members of a set have ended, if that set has sent this job. */
@@ -191,7 +156,7 @@ public final class Job {
 
   /** Returns when it was sent. */
   public Instant sent() {
-    return Instant.ofEpochMilli(system("SentTimestamp").map(Long::parseLong).orElse(0L));
+    return Instant.ofEpochMilli(run.system("SentTimestamp").map(Long::parseLong).orElse(0L));
   }
 
   /**
@@ -199,7 +164,7 @@ public final class Job {
    * time zone, so its date is the customer's day. It is the same in every attempt.
    */
   public Optional<OffsetDateTime> planned() {
-    return message.optional("Planned").map(OffsetDateTime::parse);
+    return run.message.optional("Planned").map(OffsetDateTime::parse);
   }
 
   /**
@@ -207,13 +172,13 @@ public final class Job {
    * interrupt of a thread, nothing clears this.
    */
   public boolean cancelled() {
-    return cancellation.cause() != null || Step.reachedTimeout(this) != null;
+    return run.cancellation.cause() != null || Step.reachedTimeout(run) != null;
   }
 
   /** Throws {@link JobCancelled} if the job, or its whole batch, must end. Call it in loops. */
   public void check() {
-    String told = cancellation.ofHandler().cause();
-    String cause = told != null ? told : Step.reachedTimeout(this);
+    String told = run.cancellation.ofHandler().cause();
+    String cause = told != null ? told : Step.reachedTimeout(run);
     if (cause != null) {
       throw new JobCancelled(cause);
     }
@@ -222,8 +187,8 @@ public final class Job {
   /** Sleeps in any thread, but throws {@link JobCancelled} as soon as the job must end. */
   public void sleep(Duration time) throws InterruptedException {
     try {
-      double seconds = Step.reachedTimeout(this) == null ? Checks.seconds("time", time) : 0;
-      cancellation.ofHandler().await(seconds);
+      double seconds = Step.reachedTimeout(run) == null ? Checks.seconds("time", time) : 0;
+      run.cancellation.ofHandler().await(seconds);
     } catch (InterruptedException e) {
       check();
       throw e;
@@ -233,9 +198,9 @@ public final class Job {
 
   /** Shows the last 1,024 bytes of a text in the job's status. It does not block. */
   public void progress(String text) {
-    progress = Text.tail(String.valueOf(text), MAX_PROGRESS_BYTES);
-    hasProgress = true;
-    host.progressed(progress);
+    run.progress = Text.tail(String.valueOf(text), MAX_PROGRESS_BYTES);
+    run.hasProgress = true;
+    run.host.progressed(run.progress);
   }
 
   /**
@@ -247,13 +212,7 @@ public final class Job {
    * wait.
    */
   public void output(String text) {
-    String given = String.valueOf(text);
-    boolean isOver = isClosed && (flow == null || !flow.hasRunningStep);
-    boolean isMuted = message.has("Steps") && flow().guard.isMuted();
-    // A cluster that is too old for steps takes no output either.
-    if (!given.isEmpty() && !isOver && !isMuted && delivery.allowsSteps()) {
-      host.wrote(this, Text.size(given) < 0 ? given.replaceAll("\\p{Cs}", "\ufffd") : given);
-    }
+    run.addOutput(text);
   }
 
   /**
@@ -276,22 +235,17 @@ public final class Job {
 
   /** Adds a follow-up job with options. */
   public <I> void send(JobQueue<I, ?> to, I data, Consumer<SendOptions> options) {
-    FollowUps sends = flow == null ? followUps : flow.currentSends();
+    FollowUps sends = run.currentSends();
     Outgoing next;
     try {
-      next = to.outgoing(data, options).to(to);
+      next = to.ref.outgoing(data, options).to(to.ref);
     } catch (FastQueueException.Invalid e) {
       throw new GiveUp(e).fromLibrary(); // a retry would only repeat the handler's work
     }
     JobSet.noteFollowUp(this, next);
-    settings.tracing.inject(List.of(next));
-    synchronized (lock) {
-      if (isClosed && sends == followUps) {
-        throw Errors.invalid("The handler has ended, so job.send comes too late. Use queue.send.");
-      }
-      sends.add(next);
-    }
-    host.afterFollowUp(() -> sends.drop(next));
+    run.settings.tracing.inject(List.of(next));
+    run.addFollowUp(sends, next);
+    run.host.afterFollowUp(() -> sends.drop(next));
   }
 
   /**
@@ -333,13 +287,14 @@ public final class Job {
   /** Runs a step with options, such as a timeout. */
   public <T> T step(
       String name, Class<T> type, Callable<T> function, Consumer<StepOptions> options) {
-    return new Step<T>(flow(), name, values(name, type), new StepOptions(options)).run(function);
+    return new Step<T>(run.flow(), name, values(name, type), StepOptions.read(options))
+        .run(function);
   }
 
   /** Runs a step with options whose value has a generic type. */
   public <T> T step(
       String name, TypeRef<T> type, Callable<T> function, Consumer<StepOptions> options) {
-    return new Step<T>(flow(), name, values(name, type.type()), new StepOptions(options))
+    return new Step<T>(run.flow(), name, values(name, type.type()), StepOptions.read(options))
         .run(function);
   }
 
@@ -376,7 +331,7 @@ public final class Job {
 
   /** Continues the job after a delay, with options. */
   public void wait(String name, Duration delay, Consumer<WaitOptions> options) {
-    Waits.sleep(flow(), name, delay, new WaitOptions(options));
+    Waits.sleep(run.flow(), name, delay, new WaitOptions(options).isStoppable);
   }
 
   /** Continues the job at a time. */
@@ -387,7 +342,9 @@ public final class Job {
   /** Continues the job at a time, with options. */
   public void wait(String name, Instant until, Consumer<WaitOptions> options) {
     wait(
-        name, Duration.between(Instant.now().plusMillis(delivery.skippedMillis()), until), options);
+        name,
+        Duration.between(Instant.now().plusMillis(run.delivery.skippedMillis()), until),
+        options);
   }
 
   /**
@@ -410,13 +367,15 @@ public final class Job {
   /** Waits for a signal, with options. */
   public <T> T waitFor(
       String name, Class<T> type, Duration timeout, Consumer<WaitOptions> options) {
-    return Waits.signal(flow(), name, values(name, type), timeout, new WaitOptions(options));
+    return Waits.signal(
+        run.flow(), name, values(name, type), timeout, new WaitOptions(options).isStoppable);
   }
 
   /** Waits for a signal whose value has a generic type, with options. */
   public <T> T waitFor(
       String name, TypeRef<T> type, Duration timeout, Consumer<WaitOptions> options) {
-    return Waits.signal(flow(), name, values(name, type.type()), timeout, new WaitOptions(options));
+    return Waits.signal(
+        run.flow(), name, values(name, type.type()), timeout, new WaitOptions(options).isStoppable);
   }
 
   /**
@@ -436,14 +395,18 @@ public final class Job {
   public <T> Signal<T> waitAny(
       List<String> names, Class<T> type, Duration timeout, Consumer<WaitOptions> options) {
     return Waits.anySignal(
-        flow(), names, values("waitAny", type), timeout, new WaitOptions(options));
+        run.flow(), names, values("waitAny", type), timeout, new WaitOptions(options).isStoppable);
   }
 
   /** Waits for one of several signals whose values have a generic type, with options. */
   public <T> Signal<T> waitAny(
       List<String> names, TypeRef<T> type, Duration timeout, Consumer<WaitOptions> options) {
     return Waits.anySignal(
-        flow(), names, values("waitAny", type.type()), timeout, new WaitOptions(options));
+        run.flow(),
+        names,
+        values("waitAny", type.type()),
+        timeout,
+        new WaitOptions(options).isStoppable);
   }
 
   /**
@@ -504,7 +467,7 @@ public final class Job {
       JobQueue<I, O> to,
       Collection<Message<I>> children,
       Consumer<ChildCallOptions> callOptions) {
-    return ChildCalls.call(flow(), name, to, children, new ChildCallOptions(callOptions));
+    return ChildCalls.call(run.flow(), name, to.ref, children, ChildCallOptions.read(callOptions));
   }
 
   /**
@@ -517,7 +480,7 @@ public final class Job {
    */
   @SuppressWarnings({"TypeParameterUnusedInFormals", "DoNotCallSuggester"})
   public <T> T restart(Object data) {
-    throw Waits.restart(flow(), data);
+    throw Waits.restart(run.flow(), data);
   }
 
   /**
@@ -526,58 +489,19 @@ public final class Job {
    * commit counts as soon as it has begun.
    */
   public boolean has(String name) {
-    return flow().has(name);
+    return run.flow().has(name);
   }
 
   @Override
   public String toString() {
-    return "Job " + id() + " in " + queue();
-  }
-
-  Optional<String> system(String name) {
-    return message.part("SystemAttributes").flatMap(all -> all.optional(name));
-  }
-
-  OutputBuffer openOutput() {
-    synchronized (lock) {
-      if (output == null) {
-        output = new OutputBuffer();
-      }
-      return output;
-    }
-  }
-
-  /** Returns null unless the run has used steps. */
-  Flow usedFlow() {
-    return flow;
-  }
-
-  /** Ends the run, and waits for its steps. Returns false if the handler decides the outcome. */
-  boolean close(boolean hasReturned) {
-    if (hasReturned && flow != null) {
-      flow.awaitBranches();
-    }
-    synchronized (lock) {
-      isClosed = true;
-      this.hasReturned = hasReturned;
-    }
-    return flow != null && flow.close(hasReturned);
-  }
-
-  Flow flow() {
-    synchronized (lock) {
-      if (flow == null) {
-        flow = new Flow(this, isClosed, hasReturned);
-      }
-      return flow;
-    }
+    return run.toString();
   }
 
   private <T> Format<T> values(String name, Type type) {
     try {
-      return new Format<>("value", type, settings.codec);
+      return new Format<>("value", type, run.settings.codec);
     } catch (FastQueueException e) {
-      throw flow().reject("\"" + name + "\" cannot begin: " + e.getMessage());
+      throw run.flow().reject("\"" + name + "\" cannot begin: " + e.getMessage());
     }
   }
 }

@@ -98,7 +98,8 @@ public final class JobHandle<O> {
     if (status.state() != JobStatus.State.DONE) {
       throw new FastQueueException.JobFailed(status);
     }
-    return UnsavedValue.decodeNow("The result of " + this, peeked.text("Result"), queue.results);
+    return UnsavedValue.decodeNow(
+        "The result of " + this, peeked.text("Result"), queue.ref.results);
   }
 
   /** Like {@link #output(long, Duration)}, from the start and without a timeout. */
@@ -166,13 +167,13 @@ public final class JobHandle<O> {
         sendSignal(fields, false, idempotencyKey);
       } catch (FastQueueException.Auth e) {
         // A duplicate can be the job of another caller, for which the right send needs the key.
-        if (!e.is("forbidden") || !duplicate || key == null) {
+        if (!e.code().equals("forbidden") || !duplicate || key == null) {
           throw e;
         }
         sendSignal(fields, true, idempotencyKey);
       }
     } catch (FastQueueException e) {
-      throw e.is("message_not_found")
+      throw e.code().equals("message_not_found")
           ? e.advise("A signal needs a job that was sent, and has not finished.")
           : e;
     }
@@ -254,7 +255,8 @@ public final class JobHandle<O> {
     fields.put("Action", "ReturnMessage");
     fields.put("OnlyFailed", true);
     fields.putAll(options.fields);
-    logWarnings(api.call(new Request("POST", queue.path(), fields, Request.Effect.ONCE, "State")));
+    logWarnings(
+        api.call(new Request("POST", queue.ref.path(), fields, Request.Effect.ONCE, "State")));
   }
 
   @Override
@@ -287,7 +289,7 @@ public final class JobHandle<O> {
     Map<String, Object> fields = naming(byKey);
     fields.remove("Ended");
     fields.putAll(signal);
-    var request = new Request("POST", queue.path(), fields, Request.Effect.KEYED, "MessageId");
+    var request = new Request("POST", queue.ref.path(), fields, Request.Effect.KEYED, "MessageId");
     logWarnings(api.call(request.withKey(idempotencyKey)));
   }
 
@@ -300,7 +302,7 @@ public final class JobHandle<O> {
       fields.put("Reason", reason);
     }
     logWarnings(
-        api.call(new Request("POST", queue.path(), fields, Request.Effect.KEYED, "MessageId")));
+        api.call(new Request("POST", queue.ref.path(), fields, Request.Effect.KEYED, "MessageId")));
   }
 
   private void sendCancel(CancelOptions options) {
@@ -321,7 +323,7 @@ public final class JobHandle<O> {
         sendByKey.accept(false);
         return;
       } catch (FastQueueException.Auth e) {
-        if (!e.is("forbidden")) {
+        if (!e.code().equals("forbidden")) {
           throw e;
         }
         if (key == null) {
@@ -339,7 +341,7 @@ public final class JobHandle<O> {
     Map<String, Object> fields = naming(byKey);
     fields.put("Action", "DeleteMessage");
     fields.putAll(options.fields);
-    logWarnings(api.call(new Request("POST", queue.path(), fields, effect, null)));
+    logWarnings(api.call(new Request("POST", queue.ref.path(), fields, effect, null)));
   }
 
   private void logWarnings(Fields response) {
@@ -356,11 +358,13 @@ public final class JobHandle<O> {
       id = peeked.text("MessageId"); // the key can be free when the job has ended
       return peeked;
     } catch (FastQueueException e) {
-      if (e.is("message_not_found") && duplicate) {
+      if (e.code().equals("message_not_found") && duplicate) {
         throw e.advise(
             "The send was a duplicate of a job that is gone. Its key is taken for the deduplicationWindow.");
       }
-      boolean isGone = e.is("message_not_found") || (e.is("invalid") && e.detail.contains("kept"));
+      boolean isGone =
+          e.code().equals("message_not_found")
+              || (e.code().equals("invalid") && e.detail.contains("kept"));
       throw isGone ? e.advise("A job stays after its end only if it is sent with keep.") : e;
     }
   }
@@ -372,7 +376,7 @@ public final class JobHandle<O> {
     if (wait > 0) {
       fields.put("WaitTimeSeconds", wait);
     }
-    var request = new Request("POST", queue.path(), fields, Request.Effect.NONE, "Messages");
+    var request = new Request("POST", queue.ref.path(), fields, Request.Effect.NONE, "Messages");
     return api.call(request.waiting(wait, deadline)).list("Messages").get(0);
   }
 

@@ -16,8 +16,7 @@ import java.util.stream.Stream;
  */
 public final class JobQueue<I, O> {
   final FastQueue client;
-  final Format<I> payloads;
-  final Format<O> results;
+  final QueueRef<I, O> ref;
   private final String name;
   private final boolean hasResultType;
   private volatile QueueSetup created;
@@ -26,8 +25,7 @@ public final class JobQueue<I, O> {
       FastQueue client, String name, Format<I> payloads, Format<O> results, boolean hasResultType) {
     this.client = client;
     this.name = Checks.name("queue", name);
-    this.payloads = payloads;
-    this.results = results;
+    this.ref = new QueueRef<>(client.api, name, payloads, results, client.handled);
     this.hasResultType = hasResultType;
   }
 
@@ -79,7 +77,7 @@ public final class JobQueue<I, O> {
 
   /** Returns the settings and the numbers of messages, with the names of the API. */
   public Map<String, Object> details() {
-    return QueueSetup.details(client.api, name).toMap();
+    return client.api.queueDetails(name).toMap();
   }
 
   /** Deletes the queue with all its jobs. Returns false if there was none. */
@@ -94,7 +92,7 @@ public final class JobQueue<I, O> {
 
   /** Sends a job with options. It has a result only if it is {@linkplain SendOptions#keep kept}. */
   public JobHandle<O> send(I data, Consumer<SendOptions> options) {
-    return new Sender<>(this).one(outgoing(data, options));
+    return new Sender<>(this).one(ref.outgoing(data, options));
   }
 
   /**
@@ -115,9 +113,9 @@ public final class JobQueue<I, O> {
       throw new IllegalStateException(
           "Only a FastQueue that is a bean of Spring sees transactions. Use send after the commit.");
     }
-    Outgoing message = outgoing(data, options);
+    Outgoing message = ref.outgoing(data, options);
     message.checkRanges();
-    var sends = client.committedSends.computeIfAbsent(name, _ -> new CommittedSends(this));
+    var sends = client.committedSends.computeIfAbsent(name, _ -> new CommittedSends(ref));
     sends.checkRoom();
     Runnable send =
         () -> {
@@ -141,7 +139,9 @@ public final class JobQueue<I, O> {
   /** Sends jobs with the same options. To give each one a key, use {@link #sendMessages}. */
   public List<JobHandle<O>> sendMany(Collection<? extends I> items, Consumer<SendOptions> options) {
     List<Outgoing> messages =
-        Message.<I>all(items, options).stream().map(m -> outgoing(m.data(), m.options())).toList();
+        Message.<I>all(items, options).stream()
+            .map(m -> ref.outgoing(m.data(), m.options()))
+            .toList();
     if (messages.stream().anyMatch(m -> m.isLostBehind(messages.get(0)))) {
       throw Errors.invalid(
           "sendMany gives one key to different payloads, so only the first would run."
@@ -153,7 +153,7 @@ public final class JobQueue<I, O> {
   /** Like {@link #sendMany(Collection)}, for jobs with options of their own. */
   public List<JobHandle<O>> sendMessages(Collection<Message<I>> messages) {
     return new Sender<>(this)
-        .many(messages.stream().map(m -> outgoing(m.data(), m.options())).toList());
+        .many(messages.stream().map(m -> ref.outgoing(m.data(), m.options())).toList());
   }
 
   /**
@@ -161,7 +161,7 @@ public final class JobQueue<I, O> {
    * sends nothing, and is for an outbox.
    */
   public Map<String, Object> entry(I data, Consumer<SendOptions> options) {
-    Outgoing message = outgoing(data, options);
+    Outgoing message = ref.outgoing(data, options);
     message.checkRanges();
     client.settings.tracing.inject(List.of(message));
     return message.fields();
@@ -203,7 +203,7 @@ public final class JobQueue<I, O> {
   /** Schedules a job of up to 16 KiB, with any options except {@code at} and {@code set}. */
   public void schedule(
       String name, String cron, ZoneId zone, I data, Consumer<SendOptions> options) {
-    var schedule = Schedules.declare(name, cron, zone, this.name, outgoing(data, options));
+    var schedule = Schedules.declare(name, cron, zone, this.name, ref.outgoing(data, options));
     Schedules.put(client.api, List.of(schedule));
   }
 
@@ -231,7 +231,7 @@ public final class JobQueue<I, O> {
    */
   public void scheduleFor(
       String id, String cron, ZoneId zone, I data, Consumer<SendOptions> options) {
-    Schedules.putFor(this, id, cron, zone, outgoing(data, options));
+    Schedules.putFor(this, id, cron, zone, ref.outgoing(data, options));
   }
 
   /** Deletes the schedule of a customer, but not its jobs. Returns false if there was none. */
@@ -290,18 +290,6 @@ public final class JobQueue<I, O> {
 
   @Override
   public String toString() {
-    return "queue " + name;
-  }
-
-  Outgoing outgoing(I data, Consumer<SendOptions> options) {
-    var message = new Outgoing(payloads.encode(data), options);
-    if (client.handled.contains(name) && payloads.codec() instanceof CheckedCodec) {
-      payloads.decode(message.body); // only here is it known that the reader has the same codec
-    }
-    return message;
-  }
-
-  String path() {
-    return "/v1/queue/" + name;
+    return ref.toString();
   }
 }

@@ -8,11 +8,11 @@ import java.util.Optional;
 
 /** The jobs of one queue that a {@link DeployCheck} replays. The node chooses them. */
 final class JobSample {
-  private final JobQueue<?, ?> queue;
+  private final QueueRef<?, ?> queue;
   private final List<String> ids = new ArrayList<>();
   private final long begun;
 
-  JobSample(JobQueue<?, ?> queue, int size) {
+  JobSample(QueueRef<?, ?> queue, int size) {
     this.queue = queue;
     Fields page = call("SampleMessages", Map.of("Size", size), "MessageIds");
     ids.addAll(page.texts("MessageIds"));
@@ -45,7 +45,6 @@ final class JobSample {
   private Fields call(String action, Map<String, Object> fields, String expected) {
     var body = new HashMap<>(fields);
     body.put("Action", action);
-    return queue.client.api.call(
-        new Request("POST", queue.path(), body, Request.Effect.NONE, expected));
+    return queue.api.call(new Request("POST", queue.path(), body, Request.Effect.NONE, expected));
   }
 }

@@ -109,7 +109,7 @@ public final class JobSet {
   <I> JobSet create(JobQueue<I, ?> queue, Message<I> job, boolean mayExist) {
     var fields = new LinkedHashMap<String, Object>(Map.of("name", name, "queue", queue.name()));
     if (job != null) {
-      Outgoing message = queue.outgoing(job.data(), job.options());
+      Outgoing message = queue.ref.outgoing(job.data(), job.options());
       if (message.option("IfExists") != null) {
         throw Errors.invalid(
             "A set sends its job exactly once, so that takes no ifExists. Use ensureSet.");
@@ -121,7 +121,7 @@ public final class JobSet {
     try {
       own = client.api.call(creation);
     } catch (FastQueueException e) {
-      if (!e.is("set_exists") || !(mayExist || e.isInDoubt())) {
+      if (!e.code().equals("set_exists") || !(mayExist || Errors.isInDoubt(e))) {
         throw e;
       }
       if (mayExist) {

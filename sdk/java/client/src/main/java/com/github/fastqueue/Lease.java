@@ -2,7 +2,7 @@ package com.github.fastqueue;
 
 /** A job with the times that its worker watches. The gate guards it. */
 final class Lease {
-  final Job job;
+  final JobRun job;
   final boolean isLast;
   final boolean isAlone;
   final int retries;
@@ -15,7 +15,7 @@ final class Lease {
   String shown = ""; // the progress that the cluster has
   boolean isOver; // the handler has returned, or the worker has given up on it
 
-  Lease(Job job, double now, double leased, double renewAt) {
+  Lease(JobRun job, double now, double leased, double renewAt) {
     this.job = job;
     this.isLast = job.message.has("Confirm");
     this.isAlone = job.message.has("Alone");

@@ -1,5 +1,7 @@
 package com.github.fastqueue;
 
+import static com.github.fastqueue.Access.ERRORS;
+
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.HashMap;
@@ -22,16 +24,16 @@ final class Link {
 
   private static final class Subscription {
     final long number;
-    final Slots slots;
+    final Subscriber subscriber;
     final LinkClock.Moment since = LinkClock.Moment.now();
     long brought;
-    Share.Room credit; // as the node knows it
+    Subscriber.Room credit; // as the node knows it
     boolean isStale; // it has brought old jobs. The next one corrects the clock if that is wrong
     boolean isEnding;
 
-    Subscription(long number, Slots slots) {
+    Subscription(long number, Subscriber subscriber) {
       this.number = number;
-      this.slots = slots;
+      this.subscriber = subscriber;
     }
   }
 
@@ -63,17 +65,17 @@ final class Link {
   FastQueueException leaving;
 
   private final Writes writes;
-  private final List<Slots> subscribers;
+  private final List<Subscriber> subscribers;
   private final Deque<Long> repeats;
   private final Deque<Heartbeat> heartbeats = new ArrayDeque<>();
   private final Map<Long, Consumer<Fields>> beating = new HashMap<>();
   private final Map<Long, Subscription> subscriptions = new HashMap<>();
-  private final Map<Slots, Subscription> subscribed = new HashMap<>();
-  private final Map<Slots, Double> rejected = new HashMap<>(); // when they can try again
+  private final Map<Subscriber, Subscription> subscribed = new HashMap<>();
+  private final Map<Subscriber, Double> rejected = new HashMap<>(); // when they can try again
   private long time;
   private LinkClock clock; // null until the first result; no subscription begins before that
 
-  Link(Socket socket, Writes writes, List<Slots> subscribers) {
+  Link(Socket socket, Writes writes, List<Subscriber> subscribers) {
     this.socket = socket;
     this.writes = writes;
     this.subscribers = subscribers;
@@ -115,7 +117,7 @@ final class Link {
       heard = Clock.now();
     }
     var frame = new Frame();
-    subscribers.forEach(slots -> subscribe(frame, slots));
+    subscribers.forEach(subscriber -> subscribe(frame, subscriber));
     long lowest = writes.lowestOpen();
     while (frame.count < FRAME_OPERATIONS && frame.size < FRAME_CHARS && leaving == null) {
       if (repeats.isEmpty() && !heartbeats.isEmpty()) {
@@ -148,10 +150,10 @@ final class Link {
     return text.append('}').toString();
   }
 
-  /** Adds what makes the node's subscription match the slots. */
-  private void subscribe(Frame frame, Slots slots) {
-    Subscription own = subscribed.get(slots);
-    if (!slots.wantsJobs() || leaving != null || (own != null && own.isStale)) {
+  /** Adds what makes the node's subscription match the subscriber. */
+  private void subscribe(Frame frame, Subscriber subscriber) {
+    Subscription own = subscribed.get(subscriber);
+    if (!subscriber.wantsJobs() || leaving != null || (own != null && own.isStale)) {
       if (own != null && !own.isEnding) {
         own.isEnding = true;
         frame.add("Unsubscribe", own.number, "");
@@ -159,21 +161,21 @@ final class Link {
       return;
     }
     if (own == null) {
-      if (clock == null || rejected.containsKey(slots)) {
+      if (clock == null || rejected.containsKey(subscriber)) {
         return;
       }
-      own = new Subscription(writes.number(), slots);
-      subscribed.put(slots, own);
+      own = new Subscription(writes.number(), subscriber);
+      subscribed.put(subscriber, own);
       subscriptions.put(own.number, own);
     }
-    Share.Room room = slots.room();
-    var credit = new Share.Room(own.brought + room.free(), room.ahead());
+    Subscriber.Room room = subscriber.room();
+    var credit = new Subscriber.Room(own.brought + room.free(), room.ahead());
     if (!credit.equals(own.credit)) {
       String fields = ",\"Credit\":" + credit.free() + ",\"Ahead\":" + credit.ahead();
       frame.add(
           own.credit == null ? "Subscribe" : "SetCredit",
           own.number,
-          own.credit == null ? fields + slots.subscription() : fields);
+          own.credit == null ? fields + subscriber.subscription() : fields);
       own.credit = credit;
     }
   }
@@ -187,7 +189,7 @@ final class Link {
       subscription.brought += messages.size();
       int maxAttempts = frame.count("MaxAttempts");
       subscription.isStale |=
-          !subscription.slots.deliver(
+          !subscription.subscriber.deliver(
               messages, clock.leased(time, subscription.since), maxAttempts, Delivery.of(frame));
     }
     frame.list("Results").forEach(this::readResult);
@@ -201,15 +203,15 @@ final class Link {
     long number = result.number("Number");
     FastQueueException error = errorOf(result);
     if (error != null
-        && (error.isInDoubt()
-            || error.status == 401
-            || (error.status == 503 && !error.is("overloaded")))) {
+        && (Errors.isInDoubt(error)
+            || error.status() == 401
+            || (error.status() == 503 && !error.code().equals("overloaded")))) {
       leave(error);
     }
     sent.remove(number);
     if (writes.open.containsKey(number)) {
       if (result.has("Warnings")) {
-        Job job = writes.open.get(number).job;
+        JobRun job = writes.open.get(number).job;
         if (result.list("Warnings").stream().anyMatch(NodeWarnings::isStop)) {
           job.mustRollBack = true;
         }
@@ -219,24 +221,24 @@ final class Link {
     } else if (beating.containsKey(number)) {
       beating.remove(number).accept(result);
     } else if (subscriptions.containsKey(number)) {
-      Slots slots = subscriptions.remove(number).slots;
-      subscribed.remove(slots);
+      Subscriber subscriber = subscriptions.remove(number).subscriber;
+      subscribed.remove(subscriber);
       if (error != null) {
-        rejectSubscription(slots, error);
+        rejectSubscription(subscriber, error);
       }
     }
   }
 
-  private void rejectSubscription(Slots slots, FastQueueException error) {
-    if (error.status == 400 || error.status == 403 || error.status == 404) {
-      rejected.put(slots, Clock.NEVER);
-      slots.fail(error);
-    } else if (error.is("overloaded") && isSubscribed()) {
+  private void rejectSubscription(Subscriber subscriber, FastQueueException error) {
+    if (error.status() == 400 || error.status() == 403 || error.status() == 404) {
+      rejected.put(subscriber, Clock.NEVER);
+      subscriber.fail(error);
+    } else if (error.code().equals("overloaded") && isSubscribed()) {
       if (rejected.isEmpty()) {
         Log.warn(
             "The worker gets no jobs from some queues, and will try again: " + error.getMessage());
       }
-      rejected.put(slots, Clock.now() + Math.max(error.retryAfter, 1));
+      rejected.put(subscriber, Clock.now() + Math.max(ERRORS.retryAfter(error), 1));
     } else {
       leave(error);
     }

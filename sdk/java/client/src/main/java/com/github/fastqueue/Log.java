@@ -37,7 +37,7 @@ final class Log {
   /** A logger prints an error as it is, so one with an unsafe message becomes part of the text. */
   static void error(String text, Throwable error) {
     try {
-      if (Reason.chain(error).stream().allMatch(Log::isSafe)) {
+      if (Causes.chain(error).stream().allMatch(Log::isSafe)) {
         LOGGER.log(Level.ERROR, escape(text), error);
         return;
       }

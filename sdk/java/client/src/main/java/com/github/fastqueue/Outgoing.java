@@ -1,5 +1,9 @@
 package com.github.fastqueue;
 
+import static com.github.fastqueue.Access.ERRORS;
+import static com.github.fastqueue.Access.JOBS;
+
+import com.github.fastqueue.ErrorAccess.ErrorKind;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -15,23 +19,25 @@ final class Outgoing {
   final String body;
 
   /** The queue of a follow-up job or a child, or null. */
-  JobQueue<?, ?> queue;
+  QueueRef<?, ?> queue;
 
-  private final SendOptions options = new SendOptions();
+  private final Map<String, Object> options = new LinkedHashMap<>();
+  private final Map<String, String> attributes = new LinkedHashMap<>();
   private int size;
 
   Outgoing(String body, Consumer<SendOptions> given) {
     this.body = body;
-    given.accept(options);
+    given.accept(JOBS.newSendOptions(options, attributes));
     // FIFO queues can make keys, and take no replacement.
     if (replaces() && option("MessageDeduplicationId") == null) {
       throw Errors.invalid("ifExists needs a key, which names the older job.");
     }
     size = Text.size(body);
-    options.attributes.forEach(
+    attributes.forEach(
         (name, value) -> size += Text.checkedSize("attribute", name + " " + value) - 1);
     if (size > MAX_BYTES) {
-      throw new FastQueueException.Invalid(
+      throw ERRORS.create(
+          ErrorKind.INVALID,
           "message_too_long",
           "The message has "
               + size
@@ -49,13 +55,13 @@ final class Outgoing {
     if (option("DelaySeconds") instanceof Long delay) {
       Checks.range("delay in seconds", delay, 0, 3650 * 86_400);
     }
-    Checks.range("The number of attributes", options.attributes.size(), 0, MAX_ATTRIBUTES);
-    for (String name : options.attributes.keySet()) {
+    Checks.range("The number of attributes", attributes.size(), 0, MAX_ATTRIBUTES);
+    for (String name : attributes.keySet()) {
       Checks.range("The size of an attribute's name", Text.size(name), 1, 256);
     }
   }
 
-  Outgoing to(JobQueue<?, ?> queue) {
+  Outgoing to(QueueRef<?, ?> queue) {
     this.queue = queue;
     return this;
   }
@@ -65,7 +71,7 @@ final class Outgoing {
   }
 
   Object option(String name) {
-    return options.fields.get(name);
+    return options.get(name);
   }
 
   boolean replaces() {
@@ -87,28 +93,26 @@ final class Outgoing {
 
   /** Returns a new map with the fields of the API. */
   Map<String, Object> fields() {
-    var fields = new LinkedHashMap<String, Object>(options.fields);
+    var fields = new LinkedHashMap<String, Object>(options);
     fields.put("MessageBody", body);
-    if (!options.attributes.isEmpty()) {
-      fields.put("MessageAttributes", new LinkedHashMap<>(options.attributes));
+    if (!attributes.isEmpty()) {
+      fields.put("MessageAttributes", new LinkedHashMap<>(attributes));
     }
     return fields;
   }
 
   /** Adds the context of a trace if the message has none, and has room for it. */
   void trace(Map<String, String> carrier) {
-    if (!carrier.containsKey("traceparent") || options.attributes.containsKey("traceparent")) {
+    if (!carrier.containsKey("traceparent") || attributes.containsKey("traceparent")) {
       return;
     }
     for (String name : List.of("traceparent", "tracestate")) {
       String value = carrier.getOrDefault(name, "");
       int more = name.length() + value.length();
-      if (value.isEmpty()
-          || options.attributes.size() >= MAX_ATTRIBUTES
-          || size + more > MAX_BYTES) {
+      if (value.isEmpty() || attributes.size() >= MAX_ATTRIBUTES || size + more > MAX_BYTES) {
         return;
       }
-      if (options.attributes.putIfAbsent(name, value) == null) {
+      if (attributes.putIfAbsent(name, value) == null) {
         size += more;
       }
     }

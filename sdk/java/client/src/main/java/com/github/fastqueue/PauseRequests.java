@@ -1,5 +1,7 @@
 package com.github.fastqueue;
 
+import static com.github.fastqueue.Access.JOBS;
+
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -21,7 +23,7 @@ final class PauseRequests {
   private final Slots slots;
   private final Receipts receipts;
   // The error of a step comes again as the error of its run.
-  private final Map<Job, Set<RetryAfter>> seen = new WeakHashMap<>();
+  private final Map<JobRun, Set<RetryAfter>> seen = new WeakHashMap<>();
   private double loggedAt = Clock.LONG_AGO;
 
   PauseRequests(Slots slots, Receipts receipts) {
@@ -29,29 +31,29 @@ final class PauseRequests {
     this.receipts = receipts;
   }
 
-  List<CompletableFuture<?>> send(Map<Job, Throwable> errors) {
+  List<CompletableFuture<?>> send(Map<JobRun, Throwable> errors) {
     var answers = new ArrayList<CompletableFuture<?>>();
-    errors.forEach((job, error) -> Reason.pauses(error).forEach(p -> answers.add(send(job, p))));
+    errors.forEach((job, error) -> Causes.pauses(error).forEach(p -> answers.add(send(job, p))));
     return answers;
   }
 
-  private CompletableFuture<?> send(Job job, RetryAfter retry) {
+  private CompletableFuture<?> send(JobRun job, RetryAfter retry) {
     var answer = new CompletableFuture<FastQueueException>();
     long seconds = Checks.wholeSeconds("delay", retry.delay());
-    var pause = Map.of("Scope", retry.pauseScope, "Seconds", seconds);
+    var pause = Map.of("Scope", JOBS.pauseScope(retry), "Seconds", seconds);
     synchronized (Gate.GATE) {
       if (!seen.computeIfAbsent(job, key -> new HashSet<>()).add(retry)) {
         return CompletableFuture.completedFuture(null);
       }
       unanswered++;
     }
-    log(job, retry.pauseScope, seconds);
+    log(job, JOBS.pauseScope(retry), seconds);
     double deadline = Clock.now() + receipts.visibility;
     receipts.renew(job, Map.of("Pause", pause), deadline, answer::complete);
-    return answer.thenAccept(error -> answered(job, retry.pauseScope, error));
+    return answer.thenAccept(error -> answered(job, JOBS.pauseScope(retry), error));
   }
 
-  private void log(Job job, String scope, long seconds) {
+  private void log(JobRun job, String scope, long seconds) {
     boolean isGroup = scope.equals("group");
     synchronized (Gate.GATE) {
       if (Clock.now() < loggedAt + LOG_INTERVAL_SECONDS) {
@@ -63,7 +65,7 @@ final class PauseRequests {
     Log.info(job + " pauses " + what + " for " + seconds + " s");
   }
 
-  private void answered(Job job, String scope, FastQueueException error) {
+  private void answered(JobRun job, String scope, FastQueueException error) {
     synchronized (Gate.GATE) {
       if (error == null) {
         slots.returnUnbegun(one -> scope.equals("queue") || one.job.group().equals(job.group()));
@@ -71,7 +73,7 @@ final class PauseRequests {
       unanswered--;
       slots.resume();
     }
-    if (error != null && job.settings.once.isNew("pause " + error.code, job.queue())) {
+    if (error != null && job.settings.once.isNew("pause " + error.code(), job.queue())) {
       Log.error(job + " cannot pause its " + scope + ". " + error.getMessage());
     }
   }

@@ -22,10 +22,6 @@ final class QueueSetup {
     this.fields = settings.fields;
   }
 
-  static Fields details(Api api, String name) {
-    return api.call(Request.get("/v1/queues/" + Request.escape(name), "name"));
-  }
-
   /** Records the settings for a {@link Deployment}. The first call that names a setting wins. */
   void declare() {
     if (api.recordsCreates && api.declared.size() < MAX_DECLARED) {
@@ -66,9 +62,9 @@ final class QueueSetup {
   private void checkDeadLetterQueue() {
     if (fields.get("dead_letter_queue") instanceof String other && !other.isEmpty()) {
       try {
-        details(api, other);
+        api.queueDetails(other);
       } catch (FastQueueException e) {
-        if (e.is("queue_not_found")) {
+        if (e.code().equals("queue_not_found")) {
           Log.warn(
               "Queue "
                   + name

@@ -26,14 +26,14 @@ final class Receipts {
   }
 
   static boolean isJobGone(FastQueueException error) {
-    return GONE.contains(error.code);
+    return GONE.contains(error.code());
   }
 
   static boolean isGone(FastQueueException error) {
-    return isJobGone(error) || error.is("queue_not_found");
+    return isJobGone(error) || error.code().equals("queue_not_found");
   }
 
-  void settle(Job job, Ending ending, Consumer<FastQueueException> done) {
+  void settle(JobRun job, Ending ending, Consumer<FastQueueException> done) {
     write(
         job,
         ending.action(),
@@ -45,7 +45,7 @@ final class Receipts {
 
   /** The save of a step takes all output, because no replay writes that again. */
   void renew(
-      Job job, Map<String, Object> more, double deadline, Consumer<FastQueueException> done) {
+      JobRun job, Map<String, Object> more, double deadline, Consumer<FastQueueException> done) {
     OutputBuffer.Piece output = null;
     if (job.output != null) {
       output = more.containsKey("Step") ? job.output.all() : job.output.duePiece(Clock.now());
@@ -63,7 +63,7 @@ final class Receipts {
   }
 
   private void write(
-      Job job,
+      JobRun job,
       String action,
       String more,
       OutputBuffer.Piece output,

@@ -93,6 +93,6 @@ final class RecordAdapter extends TypeAdapter<Object> {
 
   private static JsonParseException failure(ReflectiveOperationException e) {
     Throwable cause = e instanceof InvocationTargetException ? e.getCause() : e;
-    return new JsonParseException(Reason.message(cause), cause);
+    return new JsonParseException(Causes.message(cause), cause);
   }
 }

@@ -1,8 +1,6 @@
 package com.github.fastqueue;
 
 import java.util.List;
-import java.util.Map;
-import java.util.UUID;
 import java.util.concurrent.CopyOnWriteArrayList;
 
 /**
@@ -25,14 +23,14 @@ public final class Recording implements AutoCloseable {
   /** Begins to record the calls of all threads that use the client or its queues. */
   public Recording(FastQueue client) {
     api = client.api;
-    api.recording = this;
+    api.recording = this::add;
   }
 
   /** Returns the payloads that were sent to a queue, as its handler would get them. */
   public <I> List<I> sends(JobQueue<I, ?> queue) {
     return bodies(queue).stream()
         .flatMap(body -> body.list("Entries").stream())
-        .map(entry -> queue.payloads.decode(entry.text("MessageBody")))
+        .map(entry -> queue.ref.payloads.decode(entry.text("MessageBody")))
         .toList();
   }
 
@@ -54,32 +52,19 @@ public final class Recording implements AutoCloseable {
     api.recording = null;
   }
 
-  Fields add(Request request) {
-    String action = body(request).text("Action");
+  private Fields add(Request request) {
+    String action = request.bodyFields().text("Action");
     if (!action.equals("SendMessageBatch") && !action.equals("SignalMessage")) {
       throw Errors.invalid("A Recording takes only sends and signals. For more, use a TestNode.");
     }
     requests.add(request);
-    return success(request);
-  }
-
-  /** Returns a response to a write that no node has got. */
-  static Fields success(Request write) {
-    List<Map<String, String>> sent =
-        body(write).list("Entries").stream()
-            .map(entry -> Map.of("Id", entry.text("Id"), "MessageId", UUID.randomUUID().toString()))
-            .toList();
-    return Fields.of(Map.of("Successful", sent));
+    return FakeResponses.success(request);
   }
 
   private List<Fields> bodies(JobQueue<?, ?> queue) {
     return requests.stream()
-        .filter(one -> one.path().equals(queue.path()))
-        .map(Recording::body)
+        .filter(one -> one.path().equals(queue.ref.path()))
+        .map(Request::bodyFields)
         .toList();
-  }
-
-  private static Fields body(Request request) {
-    return Fields.parse(request.body() == null ? "{}" : Json.write(request.body()));
   }
 }

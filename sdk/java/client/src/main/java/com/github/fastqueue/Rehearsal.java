@@ -54,13 +54,13 @@ final class Rehearsal implements Host {
   }
 
   @Override
-  public boolean isStopping(Job job) {
+  public boolean isStopping(JobRun job) {
     return hasNewEntries() && job.usedFlow().hasLoneStep(); // a failing step must not run twice
   }
 
   @Override
   public synchronized Flow.End save(
-      Job job, Map<String, Object> step, List<Outgoing> sends, boolean isUnexpected) {
+      JobRun job, Map<String, Object> step, List<Outgoing> sends, boolean isUnexpected) {
     sent.addAll(sends);
     var outcome = new HashMap<>(step);
     outcome.remove("Parallel"); // the code of a test never changes between its runs
@@ -78,7 +78,7 @@ final class Rehearsal implements Host {
 
   @Override
   public synchronized Flow.End saveOptions(
-      Job job, Map<String, Object> counter, RollbackOptions options) {
+      JobRun job, Map<String, Object> counter, RollbackOptions options) {
     int known = entries.size();
     Flow.End refusal = hold(job, (String) counter.get("Name"), options);
     copyReplayTime(Fields.of(counter), known);
@@ -86,7 +86,7 @@ final class Rehearsal implements Host {
   }
 
   @Override
-  public synchronized void reached(Job job, String step) {
+  public synchronized void reached(JobRun job, String step) {
     if (stopsAtStep && step.equals(stopAt)) {
       receiveStop();
     }
@@ -96,7 +96,7 @@ final class Rehearsal implements Host {
   }
 
   @Override
-  public Flow.End saveTry(Job job, Map<String, Object> counter, boolean isUnexpected) {
+  public Flow.End saveTry(JobRun job, Map<String, Object> counter, boolean isUnexpected) {
     tries.put(counter.get("Name"), counter);
     return null;
   }
@@ -107,7 +107,7 @@ final class Rehearsal implements Host {
   }
 
   @Override
-  public synchronized void wrote(Job job, String text) {
+  public synchronized void wrote(JobRun job, String text) {
     output.append(text);
   }
 
@@ -200,12 +200,12 @@ final class Rehearsal implements Host {
   }
 
   /** Returns the result of a run that the cluster has ended because of the stop. */
-  <O> TestRun.Result<O> stopped(Job job) {
+  <O> TestRun.Result<O> stopped(JobRun job) {
     return failed(job, stop);
   }
 
-  <O> TestRun.Result<O> failed(Job job, Throwable error) {
-    if (commit != null && !isCommitted && Reason.decision(error) instanceof GiveUp) {
+  <O> TestRun.Result<O> failed(JobRun job, Throwable error) {
+    if (commit != null && !isCommitted && Causes.decision(error) instanceof GiveUp) {
       return result(null, new GiveUp("commit_unknown: " + Reason.describe(error)), List.of());
     }
     boolean failureRollsBack = Ending.isHandlersFailure(job, error) && Ending.isDecided(job, error);
@@ -232,7 +232,7 @@ final class Rehearsal implements Host {
   }
 
   /** Saves the options of a step or call. Returns null, or how the run must end instead. */
-  private Flow.End hold(Job job, String name, RollbackOptions options) {
+  private Flow.End hold(JobRun job, String name, RollbackOptions options) {
     if (name.equals(commit) || held.containsKey(name)) {
       return null;
     }
@@ -344,7 +344,7 @@ final class Rehearsal implements Host {
       throw Errors.invalid("The call \"" + name + "\" has no timeout, so no child can time out.");
     }
     children.addAll(called);
-    JobQueue<?, ?> queue = called.get(0).queue;
+    QueueRef<?, ?> queue = called.get(0).queue;
     List<String> ids =
         IntStream.range(0, called.size())
             .mapToObj(i -> new UUID(1, (long) entries.size() + i).toString())
@@ -359,7 +359,7 @@ final class Rehearsal implements Host {
       if (TestRun.TIMEOUT.equals(given.get(i))) {
         end.put("Error", "timeout");
       } else if (given.get(i) instanceof Throwable error) {
-        end.put("Error", "dead: " + Reason.message(error));
+        end.put("Error", "dead: " + Causes.message(error));
         end.put("Technical", !GiveUp.isFromUser(error));
       } else {
         end.putAll(value(queue.results, given.get(i)));

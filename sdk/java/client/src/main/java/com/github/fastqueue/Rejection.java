@@ -1,5 +1,7 @@
 package com.github.fastqueue;
 
+import static com.github.fastqueue.Access.ERRORS;
+
 import java.util.LinkedHashSet;
 import java.util.Objects;
 import java.util.Set;
@@ -14,20 +16,22 @@ record Rejection(Ending ending, FastQueueException error) {
           "^Nothing was changed, because Send\\[(\\d+)] cannot be sent\\. |^Send\\[(\\d+)]\\.");
 
   static boolean needsRoom(FastQueueException error) {
-    return !error.isInDoubt() && (error.is("queue_full") || error.status == 507);
+    return !Errors.isInDoubt(error) && (error.code().equals("queue_full") || error.status() == 507);
   }
 
   /** Reports whether a follow-up job lacks a queue, set or right that may soon be added. */
   boolean needsQueue() {
     return ending.hasFollowUps()
-        && !error.isInDoubt()
-        && (error.is("queue_not_found") || error.is("set_not_found") || error.is("forbidden"));
+        && !Errors.isInDoubt(error)
+        && (error.code().equals("queue_not_found")
+            || error.code().equals("set_not_found")
+            || error.code().equals("forbidden"));
   }
 
   /** Reports whether the worker should keep the lease, and repeat the operation. */
   boolean canPass() {
     return needsQueue()
-        || (needsRoom(error) && (!ending.sends().isEmpty() || error.is("disk_low")));
+        || (needsRoom(error) && (!ending.sends().isEmpty() || error.code().equals("disk_low")));
   }
 
   /** The queue that has rejected a job, and the node's text. */
@@ -39,32 +43,33 @@ record Rejection(Ending ending, FastQueueException error) {
   }
 
   Obstacle obstacle() {
-    Matcher found = POSITION.matcher(error.detail);
+    Matcher found = POSITION.matcher(ERRORS.detail(error));
     if (found.find()) {
       int i = Integer.parseInt(Objects.requireNonNullElse(found.group(1), found.group(2)));
       if (i < ending.sends().size()) {
-        return new Obstacle(ending.sends().get(i), error.detail.substring(found.end()));
+        return new Obstacle(ending.sends().get(i), ERRORS.detail(error).substring(found.end()));
       }
     }
     if (ending.sends().isEmpty()) {
-      return new Obstacle("the cluster", error.detail);
+      return new Obstacle("the cluster", ERRORS.detail(error));
     }
-    return new Obstacle(String.join(" or ", new LinkedHashSet<>(ending.sends())), error.detail);
+    return new Obstacle(
+        String.join(" or ", new LinkedHashSet<>(ending.sends())), ERRORS.detail(error));
   }
 
   String reason() {
-    if (ending.hasFollowUps() && !(ending.isRestart() && error.is("invalid_step"))) {
-      return error.code + ": a follow-up job was rejected by " + obstacle();
+    if (ending.hasFollowUps() && !(ending.isRestart() && error.code().equals("invalid_step"))) {
+      return error.code() + ": a follow-up job was rejected by " + obstacle();
     }
     String to =
         ending.sends().isEmpty() || ending.isRestart()
             ? ""
             : " Its children go to " + ending.sends().get(0) + ".";
-    return (isFinal() ? "invalid_step" : error.code)
+    return (isFinal() ? "invalid_step" : error.code())
         + ": "
         + ending.waitName()
         + " was rejected: "
-        + error.detail
+        + ERRORS.detail(error)
         + to;
   }
 
@@ -74,7 +79,7 @@ record Rejection(Ending ending, FastQueueException error) {
   }
 
   boolean isFinal() {
-    boolean awaitsDeploy = error.is("queue_not_found");
-    return !awaitsDeploy && Set.of(400, 403, 404, 409, 413).contains(error.status);
+    boolean awaitsDeploy = error.code().equals("queue_not_found");
+    return !awaitsDeploy && Set.of(400, 403, 404, 409, 413).contains(error.status());
   }
 }

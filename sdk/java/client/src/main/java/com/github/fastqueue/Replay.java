@@ -68,40 +68,40 @@ final class Replay implements Host {
 
   /** The code after the newest record may have effects, unless it leads to the present wait. */
   @Override
-  public void reachedNewest(Job job) {
+  public void reachedNewest(JobRun job) {
     if (present == null) {
       throw job.flow().leave(Flow.End.STOPPED);
     }
   }
 
   @Override
-  public void reached(Job job, String step) {
+  public void reached(JobRun job, String step) {
     newStep = step;
   }
 
   @Override
-  public boolean isStopping(Job job) {
+  public boolean isStopping(JobRun job) {
     return true;
   }
 
   @Override
   public Flow.End save(
-      Job job, Map<String, Object> step, List<Outgoing> sends, boolean isUnexpected) {
+      JobRun job, Map<String, Object> step, List<Outgoing> sends, boolean isUnexpected) {
     return Flow.End.STOPPED;
   }
 
   @Override
-  public Flow.End saveTry(Job job, Map<String, Object> counter, boolean isUnexpected) {
+  public Flow.End saveTry(JobRun job, Map<String, Object> counter, boolean isUnexpected) {
     return Flow.End.STOPPED;
   }
 
   @Override
-  public Flow.End saveOptions(Job job, Map<String, Object> counter, RollbackOptions options) {
+  public Flow.End saveOptions(JobRun job, Map<String, Object> counter, RollbackOptions options) {
     return Flow.End.STOPPED;
   }
 
   private Optional<String> runInTime(boolean hasPresentWait) throws TimeoutException {
-    Job job = job(hasPresentWait);
+    JobRun job = job(hasPresentWait);
     var task = new FutureTask<>(() -> Optional.ofNullable(run(job)));
     Threads.start("job-check", task);
     try {
@@ -117,7 +117,7 @@ final class Replay implements Host {
               .problem()
               .map(Throwable::getMessage)
               .orElse("Move slow work into steps.");
-      job.cancellation.tell(JobCancelled.TIME_LIMIT); // ends the holds of other threads
+      job.cancellation.tell(Cancellation.TIME_LIMIT); // ends the holds of other threads
       throw new TimeoutException(
           "has not ended its replay within " + MAX_SECONDS + " s. " + advice);
     } finally {
@@ -126,7 +126,7 @@ final class Replay implements Host {
   }
 
   /** Returns null if the job can go on. */
-  private String run(Job job) {
+  private String run(JobRun job) {
     if (present == null && !job.flow().guard.hasNewest()) {
       return null;
     }
@@ -204,7 +204,7 @@ final class Replay implements Host {
   }
 
   /** Returns the job as a worker would have got it just before its present wait. */
-  private Job job(boolean hasPresentWait) {
+  private JobRun job(boolean hasPresentWait) {
     List<Map<String, Object>> records = new ArrayList<>();
     for (Fields record : peeked.list("Steps")) {
       Map<String, Object> copy = record.toMap();
@@ -224,6 +224,6 @@ final class Replay implements Host {
     Map<String, Object> message = new HashMap<>(peeked.toMap());
     message.put("Steps", records);
     message.put("SystemAttributes", system);
-    return new Job(assignment.queue(), Fields.of(message), this, Delivery.SIMULATED);
+    return new JobRun(assignment.queue(), Fields.of(message), this, Delivery.SIMULATED);
   }
 }

@@ -63,7 +63,7 @@ final class ReplayGuard {
   private static final long POLL_MILLIS = 100;
 
   private final Flow flow;
-  private final Job job;
+  private final JobRun job;
   private final List<Fields> entries;
   private final Fields newest; // null if there is nothing to reach
   private final Fields awaited; // the signal that a replay must read again, or null
@@ -79,7 +79,7 @@ final class ReplayGuard {
   private double advancedAt; // when the replay has last passed a record, or begun a hold
   private String firstHeld; // the label of the first new thing that came early, or null
 
-  ReplayGuard(Flow flow, Job job, List<Fields> entries) {
+  ReplayGuard(Flow flow, JobRun job, List<Fields> entries) {
     this.flow = flow;
     this.job = job;
     this.entries = entries;
@@ -102,7 +102,7 @@ final class ReplayGuard {
   }
 
   /** Returns the tries of the steps that have begun, and that the handler has not cancelled. */
-  static List<Fields> countedTries(Job job) {
+  static List<Fields> countedTries(JobRun job) {
     return job.message.list("Tries").stream()
         .filter(one -> one.count("Count") > 0 && !one.flag("Cancelled"))
         .toList();
@@ -271,7 +271,7 @@ final class ReplayGuard {
    */
   void checkFailure(Throwable error) {
     Optional<CodeChanged> problem = problem();
-    if (problem.isPresent() && !(Reason.decision(error) instanceof RetryAfter)) {
+    if (problem.isPresent() && !(Causes.decision(error) instanceof RetryAfter)) {
       problem.get().addSuppressed(error);
       throw problem.get();
     }

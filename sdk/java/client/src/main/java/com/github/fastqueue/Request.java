@@ -61,4 +61,9 @@ record Request(
   Request withKey(String own) {
     return new Request(method, path, body, effect, expect, waitTime, deadline, isRetried, own);
   }
+
+  /** Returns the body as a node would read it. */
+  Fields bodyFields() {
+    return Fields.parse(body == null ? "{}" : Json.write(body));
+  }
 }

@@ -1,11 +1,14 @@
 package com.github.fastqueue;
 
+import static com.github.fastqueue.Access.ERRORS;
+import static com.github.fastqueue.Access.JOBS;
+
+import com.github.fastqueue.ErrorAccess.ErrorKind;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 
 /** Saves the steps of the jobs that a worker holds for one queue. */
 final class Saves implements Host {
@@ -17,10 +20,10 @@ final class Saves implements Host {
 
   private final Shift shift;
   private final Receipts receipts;
-  private final WorkOptions options;
+  private final WorkSettings options;
   private final Slots slots;
 
-  Saves(Shift shift, Receipts receipts, WorkOptions options, Slots slots) {
+  Saves(Shift shift, Receipts receipts, WorkSettings options, Slots slots) {
     this.shift = shift;
     this.receipts = receipts;
     this.options = options;
@@ -33,12 +36,12 @@ final class Saves implements Host {
   }
 
   @Override
-  public boolean isStopping(Job job) {
+  public boolean isStopping(JobRun job) {
     return shift.isStopped();
   }
 
   @Override
-  public void pauseFor(Map<Job, Throwable> errors) {
+  public void pauseFor(Map<JobRun, Throwable> errors) {
     slots.pauseRequests.send(errors).forEach(shift::await);
   }
 
@@ -53,13 +56,13 @@ final class Saves implements Host {
   }
 
   @Override
-  public Object callStep(Job job, Callable<Object> function) throws Exception {
-    return options.aroundStep.around(job, function);
+  public Object callStep(JobRun job, Callable<Object> function) throws Exception {
+    return options.aroundStep.around(job.view, function);
   }
 
   @Override
   public Flow.End save(
-      Job job, Map<String, Object> step, List<Outgoing> sends, boolean isUnexpected) {
+      JobRun job, Map<String, Object> step, List<Outgoing> sends, boolean isUnexpected) {
     if (sends.isEmpty()) {
       return write(job, "Step", step, isUnexpected);
     }
@@ -67,7 +70,7 @@ final class Saves implements Host {
   }
 
   @Override
-  public Flow.End saveOptions(Job job, Map<String, Object> counter, RollbackOptions options) {
+  public Flow.End saveOptions(JobRun job, Map<String, Object> counter, RollbackOptions options) {
     var fields = new LinkedHashMap<>(counter);
     options.addTo(fields);
     return options.compensation == null
@@ -76,12 +79,12 @@ final class Saves implements Host {
   }
 
   @Override
-  public Flow.End saveTry(Job job, Map<String, Object> counter, boolean isUnexpected) {
+  public Flow.End saveTry(JobRun job, Map<String, Object> counter, boolean isUnexpected) {
     return write(job, "Try", counter, isUnexpected);
   }
 
   @Override
-  public void wrote(Job job, String text) {
+  public void wrote(JobRun job, String text) {
     job.openOutput().add(text);
   }
 
@@ -91,8 +94,10 @@ final class Saves implements Host {
   }
 
   @Override
-  public Object callHandler(List<Job> jobs, Callable<Object> handler) throws Exception {
-    return options.framework == null ? handler.call() : options.framework.aroundJobs(jobs, handler);
+  public Object callHandler(List<JobRun> jobs, Callable<Object> handler) throws Exception {
+    return options.framework == null
+        ? handler.call()
+        : options.framework.aroundJobs(JobRun.views(jobs), handler);
   }
 
   /** A worker that ends when no job is ready would leave a postponed job behind. */
@@ -101,10 +106,10 @@ final class Saves implements Host {
     return !shift.endsWhenEmpty();
   }
 
-  private Flow.End write(Job job, String field, Map<String, Object> step, boolean isUnexpected) {
+  private Flow.End write(JobRun job, String field, Map<String, Object> step, boolean isUnexpected) {
     if (isUnexpected) { // a signal for all processes can end a child before this one notices it
       double failed = Clock.now();
-      pause(Signals.ONE_STOP);
+      Clock.pause(Signals.ONE_STOP);
       if (Signals.isNear(failed)) {
         return Flow.End.STOPPED;
       }
@@ -112,20 +117,20 @@ final class Saves implements Host {
     FastQueueException error;
     for (boolean isRepeat = false; ; isRepeat = true) {
       error = request(job, Map.of(field, step));
-      if (error == null || !error.is("disk_low") || job.cancellation.cause() != null) {
+      if (error == null || !error.code().equals("disk_low") || job.cancellation.cause() != null) {
         break;
       }
       if (!isRepeat) {
         Log.warn(job + " waits for room for its step: " + error.getMessage());
       }
-      pause(DISK_PAUSE); // the job still runs, so its lease is renewed
+      Clock.pause(DISK_PAUSE); // the job still runs, so its lease is renewed
     }
     return outcome(job, step, error);
   }
 
   /** Saves a step with its sends, or a try with its compensation. */
   private Flow.End saveWithJobs(
-      Job job, Map<String, Object> step, Map<String, Object> fields, List<Outgoing> sends) {
+      JobRun job, Map<String, Object> step, Map<String, Object> fields, List<Outgoing> sends) {
     boolean isTry = fields.containsKey("Try");
     var save = new Ending("RenewLease", fields, FollowUps.queues(sends), false, null);
     String what = "step \"" + step.get("Name") + "\"";
@@ -137,34 +142,35 @@ final class Saves implements Host {
         String reached = (isTry ? "reached " : "finished ") + what;
         error = repeat(job, save, new SendRetries(job, save, reached), error);
       } finally {
-        slots.reclaimSharedSlot(job, () -> pause(Shift.TICK));
+        slots.reclaimSharedSlot(job, () -> Clock.pause(Shift.TICK));
         job.pauses.end();
       }
     }
     if (error == null
-        || error.isInDoubt()
-        || error.is("job_stopped")
-        || error.is("invalid_step")
+        || Errors.isInDoubt(error)
+        || error.code().equals("job_stopped")
+        || error.code().equals("invalid_step")
         || Receipts.isJobGone(error)) {
       return outcome(job, step, error);
     }
     var rejection = new Rejection(save, error);
     if (rejection.canPass() && job.cancellation.cause() != null) {
-      return Flow.End.of(new JobCancelled(job.cancellation.cause()));
+      return Flow.End.of(JOBS.newJobCancelled(job.cancellation.cause()));
     }
     String rejected = isTry ? "onRollback of " + what : "a job that " + what + " sends";
-    String reason = error.code + ": " + rejected + " was rejected by ";
-    if (error.is("queue_not_found") && !rejection.isFinal()) {
-      return Flow.End.of(new FastQueueException(error.code, reason + rejection.obstacle()));
+    String reason = error.code() + ": " + rejected + " was rejected by ";
+    if (error.code().equals("queue_not_found") && !rejection.isFinal()) {
+      return Flow.End.of(
+          ERRORS.create(ErrorKind.OTHER, error.code(), reason + rejection.obstacle()));
     }
     return rejection.isFinal()
-        ? Flow.End.of(new GiveUp(reason + rejection.obstacle()).fromLibrary())
+        ? Flow.End.of(JOBS.fromLibrary(new GiveUp(reason + rejection.obstacle())))
         : outcome(job, step, error);
   }
 
   /** Repeats a rejected save until the job must end. Returns the last error, or null. */
   private FastQueueException repeat(
-      Job job, Ending save, SendRetries retries, FastQueueException first) {
+      JobRun job, Ending save, SendRetries retries, FastQueueException first) {
     FastQueueException error = first;
     double triedAt = Clock.now();
     while (error != null && retries.plan(error, triedAt)) {
@@ -173,7 +179,7 @@ final class Saves implements Host {
         if (job.cancellation.cause() != null) {
           return error;
         }
-        pause(Shift.TICK);
+        Clock.pause(Shift.TICK);
       }
       triedAt = Clock.now();
       error = request(job, save.with(Map.of("Progress", job.progress)).fields());
@@ -182,7 +188,7 @@ final class Saves implements Host {
   }
 
   /** Renews the lease with more fields, and returns the error or null. */
-  private FastQueueException request(Job job, Map<String, Object> fields) {
+  private FastQueueException request(JobRun job, Map<String, Object> fields) {
     var saved = new CompletableFuture<FastQueueException>();
     // The other renewals keep their times, which are then earlier than necessary.
     receipts.renew(job, fields, Clock.now() + Receipts.SETTLE_TIME, saved::complete);
@@ -191,14 +197,14 @@ final class Saves implements Host {
         : Errors.of(409, "message_not_leased", "The worker has ended.");
   }
 
-  private Flow.End outcome(Job job, Map<String, Object> step, FastQueueException error) {
+  private Flow.End outcome(JobRun job, Map<String, Object> step, FastQueueException error) {
     if (job.mustRollBack) {
       job.flow().end(Flow.End.ROLLBACK);
     }
     if (error == null) {
       return null;
     }
-    if (error.is("job_stopped")) {
+    if (error.code().equals("job_stopped")) {
       return Flow.End.ROLLBACK;
     }
     boolean hasOptions = step.containsKey("OnRollback") || step.containsKey("Commit");
@@ -207,17 +213,10 @@ final class Saves implements Host {
         "step \"" + step.get("Name") + "\" " + problem + Text.cut(error.getMessage(), 300);
     if (Receipts.isGone(error)) {
       slots.loseJob(job, reason);
-      return Flow.End.of(new JobCancelled(JobCancelled.LEASE_LOST));
+      return Flow.End.of(JOBS.newJobCancelled(Cancellation.LEASE_LOST));
     }
-    return error.is("invalid") || error.is("invalid_step")
+    return error.code().equals("invalid") || error.code().equals("invalid_step")
         ? Flow.End.invalid(reason)
-        : Flow.End.of(new FastQueueException(error.code, reason));
-  }
-
-  /** Unlike a sleep, this ignores interrupts. */
-  static void pause(double seconds) {
-    new CompletableFuture<Void>()
-        .completeOnTimeout(null, Clock.nanos(seconds), TimeUnit.NANOSECONDS)
-        .join();
+        : Flow.End.of(ERRORS.create(ErrorKind.OTHER, error.code(), reason));
   }
 }

@@ -46,7 +46,7 @@ final class Schedules {
         .client
         .api
         .items(path(queue) + "?" + query, "schedules")
-        .map(schedule -> CustomerSchedule.of(schedule, queue.payloads));
+        .map(schedule -> CustomerSchedule.of(schedule, queue.ref.payloads));
   }
 
   static String condition(String name, String value) {

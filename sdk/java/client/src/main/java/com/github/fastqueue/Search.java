@@ -58,9 +58,9 @@ final class Search {
   }
 
   static <O> Stream<FoundJob<O>> members(Api api, String set, JobQueue<?, O> queue) {
-    Function<String, O> result = text -> UnsavedValue.decode("A result", text, queue.results);
+    Function<String, O> result = text -> UnsavedValue.decode("A result", text, queue.ref.results);
     return ended(api, f -> f.set(set).queue(queue.name()))
-        .map(job -> found(job, queue.payloads::untyped, result));
+        .map(job -> found(job, queue.ref.payloads::untyped, result));
   }
 
   static Stream<FoundJob<Object>> members(Api api, String set) {

@@ -2,7 +2,6 @@ package com.github.fastqueue;
 
 import java.time.Duration;
 import java.time.Instant;
-import java.util.LinkedHashMap;
 import java.util.Locale;
 import java.util.Map;
 
@@ -25,10 +24,14 @@ public final class SendOptions {
     SIGNAL
   }
 
-  final Map<String, Object> fields = new LinkedHashMap<>();
-  final Map<String, String> attributes = new LinkedHashMap<>();
+  private final Map<String, Object> fields;
+  private final Map<String, String> attributes;
 
-  SendOptions() {}
+  /** The methods write into the given maps, with the names of the API. */
+  SendOptions(Map<String, Object> fields, Map<String, String> attributes) {
+    this.fields = fields;
+    this.attributes = attributes;
+  }
 
   /**
    * The time until the job is ready, up to ten years. It must be shorter than the retention of the

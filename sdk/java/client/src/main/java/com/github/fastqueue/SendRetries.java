@@ -18,7 +18,7 @@ final class SendRetries {
 
   double repeatAt = Clock.NEVER;
 
-  private final Job job;
+  private final JobRun job;
   private final Ending operation;
   private final String reached;
   private double pause = 0.1;
@@ -26,7 +26,7 @@ final class SendRetries {
   private double lastTryAt = Clock.NEVER; // for a missing or forbidden queue
 
   /** {@code reached} says what the job has done, such as "finished". */
-  SendRetries(Job job, Ending operation, String reached) {
+  SendRetries(JobRun job, Ending operation, String reached) {
     this.job = job;
     this.operation = operation;
     this.reached = reached;

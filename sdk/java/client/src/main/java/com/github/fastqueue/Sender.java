@@ -25,7 +25,7 @@ final class Sender<O> {
         queue.name(),
         List.of(message),
         () -> {
-          record(0, message, client.combiner.send(queue.path(), message));
+          record(0, message, client.combiner.send(queue.ref.path(), message));
           if (!failed.isEmpty()) {
             throw failed.get(0);
           }
@@ -68,7 +68,7 @@ final class Sender<O> {
     try {
       send(messages.subList(start, end), start);
     } catch (FastQueueException e) {
-      if (start == 0 && (end == messages.size() || !e.isInDoubt())) {
+      if (start == 0 && (end == messages.size() || !Errors.isInDoubt(e))) {
         throw e;
       }
       IntStream.range(start, end).forEach(i -> failed.put(i, e));
@@ -76,7 +76,7 @@ final class Sender<O> {
   }
 
   private void send(List<Outgoing> batch, int start) {
-    List<SendRequest.Result> results = new SendRequest(client.api, queue.path(), batch).run();
+    List<SendRequest.Result> results = new SendRequest(client.api, queue.ref.path(), batch).run();
     // For compatibility, sendMany reports doubt only for a batch that has stored nothing.
     boolean hasSuccess = results.stream().anyMatch(SendRequest.Result::isSuccess);
     for (int i = 0; i < batch.size(); i++) {

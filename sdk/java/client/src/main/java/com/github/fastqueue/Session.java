@@ -1,5 +1,7 @@
 package com.github.fastqueue;
 
+import static com.github.fastqueue.Access.ERRORS;
+
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -20,7 +22,7 @@ final class Session {
   private static final Set<String> ROUTINE_ENDS =
       Set.of("move", "token_expired", "unauthenticated");
 
-  final List<Slots> subscribers = new ArrayList<>();
+  final List<Subscriber> subscribers = new ArrayList<>();
 
   private final Settings settings;
   private final Loop loop;
@@ -49,8 +51,8 @@ final class Session {
     this.dialer = new Dialer(settings, loop);
   }
 
-  void add(Slots slots, double lease) {
-    subscribers.add(slots);
+  void add(Subscriber subscriber, double lease) {
+    subscribers.add(subscriber);
     step = Math.min(step, lease / STEPS_PER_LEASE);
   }
 
@@ -107,8 +109,8 @@ final class Session {
           boolean neverResponded =
               !dialer.hasResponse && Clock.now() - began >= settings.retryTimeout;
           if (error instanceof FastQueueException.Auth
-              || (!hasConnected && (neverResponded || !error.isTemporary()))) {
-            refusal = error.inDoubt(false);
+              || (!hasConnected && (neverResponded || !Errors.isTemporary(error)))) {
+            refusal = ERRORS.inDoubt(error, false);
             fail.accept(refusal);
           } else {
             reconnect(error);
@@ -148,7 +150,7 @@ final class Session {
     link = current;
     socket.frames = parser -> loop.execute(() -> read(current, parser));
     loop.when(socket.ended, (error, _) -> ended(current, error));
-    subscribers.forEach(Slots::connected);
+    subscribers.forEach(Subscriber::connected);
     flush();
   }
 
@@ -195,7 +197,7 @@ final class Session {
   private void ended(Link old, FastQueueException error) {
     link = null;
     writes.open.forEach(
-        (number, write) -> write.isInDoubt |= old.sent.contains(number) && error.isInDoubt());
+        (number, write) -> write.isInDoubt |= old.sent.contains(number) && Errors.isInDoubt(error));
     Socket found =
         search != null && search.isDone() && !search.isCompletedExceptionally()
             ? search.join()
@@ -216,10 +218,12 @@ final class Session {
   }
 
   private void reconnect(FastQueueException error) {
-    if (!ROUTINE_ENDS.contains(error.code) && (!error.is(reported) || failures % 30 == 0)) {
+    if (!ROUTINE_ENDS.contains(error.code())
+        && (!error.code().equals(reported) || failures % 30 == 0)) {
       Log.warn(
-          "The worker has no connection, and will try again: " + error.inDoubt(false).getMessage());
-      reported = error.code;
+          "The worker has no connection, and will try again: "
+              + ERRORS.inDoubt(error, false).getMessage());
+      reported = error.code();
     }
     loop.after(failures == 0 ? 0 : Errors.pause(error, failures), this::connect);
     failures++;

@@ -14,6 +14,21 @@ import javax.net.ssl.SSLContext;
 
 /** The options of a client with their defaults. The variables are those of the command line. */
 final class Settings {
+  /** What the user has set in {@link ClientOptions}. Null means the default. */
+  static final class Given {
+    String url;
+    String apiKey;
+    Path apiKeyFile;
+    Path caFile;
+    Path certFile;
+    SSLContext sslContext;
+    Duration timeout;
+    Duration retryTimeout;
+    Codec codec;
+    Tracer tracer;
+    Consumer<Runnable> aroundCreate;
+  }
+
   final List<String> addresses;
   final double timeout;
   final double retryTimeout;
@@ -28,7 +43,7 @@ final class Settings {
   private final Path caFile;
   private final Path certFile;
 
-  Settings(ClientOptions options, Map<String, String> env) {
+  Settings(Given options, Map<String, String> env) {
     String urls = first(options.url, env.get("FASTQUEUE_URL"), "http://127.0.0.1:9080");
     addresses = Arrays.stream(urls.split(",", -1)).map(Settings::address).toList();
     timeout = options.timeout == null ? 10 : Checks.seconds("timeout", options.timeout);

@@ -17,9 +17,6 @@ import java.util.function.ToIntFunction;
  * 36 and then 1,764. With turns, the worker also fetches the jobs that can begin within a tick.
  */
 final class Share {
-  /** For how many more jobs there are slots, which can be negative, and how many may come ahead. */
-  record Room(long free, int ahead) {}
-
   private static final class Offer {
     long size;
     long least; // since it was opened. The node may not know a larger size yet
@@ -44,7 +41,8 @@ final class Share {
   private final Runnable wake; // makes the streams ask for the room of all queues
   private final List<Slots> line = new ArrayList<>(); // the first one has the turn
   private final Map<Slots, Offer> offers = new HashMap<>();
-  private final Map<Slots, Room> rooms = new HashMap<>(); // only the loop uses it, and the timer
+  private final Map<Slots, Subscriber.Room> rooms =
+      new HashMap<>(); // only the loop uses it, and the timer
   private long misses; // offers that have run out since a job came in vain, or in order at all
   private boolean hasTimer;
   private double turned = Clock.LONG_AGO;
@@ -109,7 +107,7 @@ final class Share {
   }
 
   /** A stream asks for all its queues in a row, so one plan serves until the loop's next task. */
-  Room room(Slots member) {
+  Subscriber.Room room(Slots member) {
     if (rooms.isEmpty()) {
       plan(Clock.now());
       loop.execute(rooms::clear);
@@ -150,14 +148,14 @@ final class Share {
     double due = Clock.NEVER;
     for (Slots one : line) {
       Offer offer = offers.get(one);
-      Room room = one.ownRoom();
+      Subscriber.Room room = one.ownRoom();
       boolean seemsEmpty = offer.emptyAt < Clock.NEVER;
       // The next job of a queue can wait for one that has just begun, as in a FIFO group.
       long open = seemsEmpty && takesTurns && one.pace() > 0 ? Math.max(left, most) : left;
       if (open <= 0 || (isAsking && !seemsEmpty)) {
-        room = new Room(0, 0);
+        room = new Subscriber.Room(0, 0);
       } else if (!isFast) {
-        room = new Room(Math.max(Math.min(room.free(), Math.min(most, open)), 0), 0);
+        room = new Subscriber.Room(Math.max(Math.min(room.free(), Math.min(most, open)), 0), 0);
         left -= seemsEmpty ? 0 : room.free();
         isAsking |= room.free() > 0 && now - offer.emptyAt > FRESH;
       } else if (!takesTurns

@@ -28,7 +28,10 @@ final class Shift {
 
   /** Either handling or batch is null. */
   record Assignment(
-      JobQueue<?, ?> queue, Handling<?, ?> handling, BatchHandling<?> batch, WorkOptions options) {}
+      QueueRef<?, ?> queue,
+      Handling<?, ?> handling,
+      BatchHandling<?> batch,
+      WorkSettings options) {}
 
   final CompletableFuture<Void> ended = new CompletableFuture<>();
 
@@ -57,7 +60,7 @@ final class Shift {
     this.endsWhenEmpty = endsWhenEmpty;
     var latest = new HashMap<Settings, Session>();
     for (Assignment one : assignments) {
-      Settings settings = one.queue().client.settings;
+      Settings settings = one.queue().api.settings;
       Session session = latest.get(settings);
       if (session == null || session.subscribers.size() == Session.MAX_SUBSCRIBERS) {
         session = new Session(settings, loop, this::fail);
@@ -91,7 +94,7 @@ final class Shift {
   /** Ends the worker if only a proxy responds, or a node without a leader. */
   void expectConfirmation() {
     double retryTimeout =
-        slots.stream().mapToDouble(one -> one.queue.client.settings.retryTimeout).max().orElse(0);
+        slots.stream().mapToDouble(one -> one.queue.api.settings.retryTimeout).max().orElse(0);
     loop.execute(() -> confirmBy = Clock.now() + patience + retryTimeout);
   }
 

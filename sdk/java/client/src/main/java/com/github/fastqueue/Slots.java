@@ -1,5 +1,6 @@
 package com.github.fastqueue;
 
+import static com.github.fastqueue.Access.ERRORS;
 import static com.github.fastqueue.Gate.GATE;
 
 import java.util.ArrayDeque;
@@ -24,7 +25,7 @@ import java.util.stream.Stream;
  * or returned. The threads of jobs take and finish them, and the loop does the rest. The gate
  * guards it: methods that do not enter that monitor need it from their callers.
  */
-final class Slots {
+final class Slots implements Subscriber {
   static final double LONGEST_AHEAD = 0.8; // seconds; then a job returns for other workers
   private static final double HANG_TIME = 2; // for a job that was told to end
   private static final double IDLE_HEARTBEAT = 20;
@@ -33,9 +34,9 @@ final class Slots {
   /** An error that waits for a signal which would explain it. */
   private record Failed(double at, Lease lease, Ending ending) {}
 
-  final JobQueue<?, ?> queue;
+  final QueueRef<?, ?> queue;
   final PauseRequests pauseRequests;
-  final WorkOptions options;
+  final WorkSettings options;
   final int concurrency;
 
   /** The messages that are not yet deleted, returned or lost. */
@@ -60,7 +61,7 @@ final class Slots {
   final Set<Lease> running = new LinkedHashSet<>(); // all that have a slot
   private final Deque<Failed> failed = new ArrayDeque<>();
   final Map<Lease, WaitingDelete> deleting = new LinkedHashMap<>(); // without shared slots
-  private final Map<Job, Integer> lent = new HashMap<>(); // the waiting saves of running jobs
+  private final Map<JobRun, Integer> lent = new HashMap<>(); // the waiting saves of running jobs
   private final List<Runnable> notes = new ArrayList<>(); // for the log, outside the monitor
   private boolean wantsJobs = true;
   private boolean isDrained;
@@ -90,7 +91,8 @@ final class Slots {
                 options.threadFactory, () -> Threads.factory(queue.name(), true)));
   }
 
-  String subscription() {
+  @Override
+  public String subscription() {
     String fields =
         receipts.queue
             + Json.more(
@@ -106,36 +108,40 @@ final class Slots {
   }
 
   /** Nothing confirms a subscription, so a heartbeat asks for the right. */
-  void connected() {
+  @Override
+  public void connected() {
     if (!isConfirmed) {
       receipts.heartbeat(List.of(), result -> heard(List.of(), result));
     }
   }
 
-  void fail(FastQueueException error) {
+  @Override
+  public void fail(FastQueueException error) {
     Errors.nameQueue(error, queue.name());
     shift.fail(
-        error.status == 403
-            ? error.advise("The worker needs the right \"receive " + queue.name() + "\".")
+        error.status() == 403
+            ? ERRORS.advise(error, "The worker needs the right \"receive " + queue.name() + "\".")
             : error);
   }
 
-  boolean wantsJobs() {
+  @Override
+  public boolean wantsJobs() {
     return wantsJobs;
   }
 
-  Share.Room room() {
+  @Override
+  public Subscriber.Room room() {
     synchronized (GATE) {
       return share == null ? ownRoom() : share.room(this);
     }
   }
 
-  Share.Room ownRoom() {
+  Subscriber.Room ownRoom() {
     int free = batches == null ? ownFree() - waiting.size() : batches.room();
     if (isStalled || (GATE.isClosed && GATE.running > 0)) {
-      return new Share.Room(Math.min(free, 0), 0);
+      return new Subscriber.Room(Math.min(free, 0), 0);
     }
-    return new Share.Room(
+    return new Subscriber.Room(
         free, deleting.isEmpty() ? Math.min(Math.max(pace() - concurrency, 0), MAX_BATCH) : 0);
   }
 
@@ -148,7 +154,7 @@ final class Slots {
    * Frees a job's shared slot while its save waits, because another queue of the worker may be the
    * full one.
    */
-  void lendSharedSlot(Job job) {
+  void lendSharedSlot(JobRun job) {
     synchronized (GATE) {
       if (share != null && running.stream().anyMatch(lease -> lease.job == job)) {
         lent.merge(job, 1, Integer::sum);
@@ -158,7 +164,7 @@ final class Slots {
   }
 
   /** Waits until the job has a shared slot again, or must end. It comes before new jobs. */
-  void reclaimSharedSlot(Job job, Runnable pause) {
+  void reclaimSharedSlot(JobRun job, Runnable pause) {
     synchronized (GATE) {
       if (!lent.remove(job, 1)) {
         lent.computeIfPresent(job, (key, count) -> count - 1);
@@ -196,14 +202,14 @@ final class Slots {
     return concurrency - running.size() - deleting.size();
   }
 
-  /** Takes jobs whose leases have begun at a time. Returns false if they are too old to begin. */
-  boolean deliver(List<Fields> messages, double leased, int maxAttempts, Delivery delivery) {
+  @Override
+  public boolean deliver(List<Fields> messages, double leased, int maxAttempts, Delivery delivery) {
     saves.maxAttempts = maxAttempts;
     double now = Clock.now();
     double renewAt = leased + options.visibility / 2.0;
     List<Lease> leases =
         messages.stream()
-            .map(message -> new Job(queue, message, saves, delivery))
+            .map(message -> new JobRun(queue, message, saves, delivery))
             .map(job -> new Lease(job, now, leased, renewAt))
             .toList();
     synchronized (GATE) {
@@ -359,7 +365,7 @@ final class Slots {
   }
 
   private void runBatch(List<Lease> batch) {
-    var endings = new HashMap<Job, Ending>();
+    var endings = new HashMap<JobRun, Ending>();
     try {
       endings.putAll(batches.handling.run(batch.stream().map(lease -> lease.job).toList()));
     } catch (RuntimeException | Error e) { // such as no memory for the reason
@@ -376,7 +382,7 @@ final class Slots {
   private void finish(Lease lease, Ending ending) {
     if (lease.isOver) { // the worker has given up on it
       if (ending != null
-          && JobCancelled.LEASE_LOST.equals(lease.job.cancellation.cause())
+          && Cancellation.LEASE_LOST.equals(lease.job.cancellation.cause())
           && GATE.members.contains(this)) {
         held++; // a receipt works until another worker has the job
         settle(lease, ending);
@@ -451,13 +457,13 @@ final class Slots {
     Ending instead = null;
     if (error != null
         && (!ending.sends().isEmpty() || ending.waitName() != null)
-        && !error.isInDoubt()
+        && !Errors.isInDoubt(error)
         && !Receipts.isJobGone(error)) {
       var rejection = new Rejection(ending, error);
       Log.error(lease.job + " has failed: " + rejection.reason());
       instead = rejection.instead();
     } else if (error != null
-        && !(JobCancelled.LEASE_LOST.equals(lease.job.cancellation.cause())
+        && !(Cancellation.LEASE_LOST.equals(lease.job.cancellation.cause())
             && Receipts.isGone(error))) {
       Log.warn(
           lease.job
@@ -567,7 +573,7 @@ final class Slots {
       abandon(lease);
     } else {
       if (now - lease.began - lease.job.pauses.seconds() >= options.timeLimit) {
-        lease.end(JobCancelled.TIME_LIMIT, now + HANG_TIME);
+        lease.end(Cancellation.TIME_LIMIT, now + HANG_TIME);
       }
       OutputBuffer output = lease.job.output;
       boolean hasNews = lease.hasProgressDue(now) || (output != null && output.isDue(now));
@@ -585,12 +591,12 @@ final class Slots {
     Flow flow = lease.job.usedFlow();
     Ending decided = flow == null ? null : flow.decided();
     Ending hung =
-        cause.equals(JobCancelled.DRAINED)
+        cause.equals(Cancellation.DRAINED)
             ? Ending.UNUSED
             : Ending.failure("time_limit: " + cause + ", and has not returned");
     settle(
         lease,
-        cause.equals(JobCancelled.LEASE_LOST) ? null : Objects.requireNonNullElse(decided, hung));
+        cause.equals(Cancellation.LEASE_LOST) ? null : Objects.requireNonNullElse(decided, hung));
   }
 
   private void lose(Lease lease, String why) {
@@ -600,11 +606,11 @@ final class Slots {
       note(lease, "must end, because " + why);
       lease.leased = Clock.NEVER;
       lease.renewAt = Clock.NEVER;
-      lease.end(JobCancelled.LEASE_LOST, options.keepSlot ? Clock.NEVER : Clock.now() + HANG_TIME);
+      lease.end(Cancellation.LEASE_LOST, options.keepSlot ? Clock.NEVER : Clock.now() + HANG_TIME);
     }
   }
 
-  void loseJob(Job job, String why) {
+  void loseJob(JobRun job, String why) {
     synchronized (GATE) {
       running.stream().filter(lease -> lease.job == job).forEach(lease -> lose(lease, why));
     }
@@ -670,8 +676,8 @@ final class Slots {
     FastQueueException error = Link.errorOf(result);
     List<Lease> lost = atPositions(leases, result.texts("Lost"));
     isConfirmed |= error == null;
-    if (error != null && (error.status == 403 || error.status == 404)) {
-      lost = error.status == 404 ? leases : lost;
+    if (error != null && (error.status() == 403 || error.status() == 404)) {
+      lost = error.status() == 404 ? leases : lost;
       fail(error);
     }
     synchronized (GATE) {
@@ -690,7 +696,7 @@ final class Slots {
       settle(lease, Ending.STOPPED);
     } else if (lease.isHeld()) {
       lease.job.isInterrupted = true;
-      lease.job.cancellation.tell(JobCancelled.STOPPED);
+      lease.job.cancellation.tell(Cancellation.STOPPED);
     }
   }
 
@@ -720,7 +726,7 @@ final class Slots {
     isDrained = true;
     running.stream()
         .filter(lease -> !lease.isOver)
-        .forEach(lease -> lease.end(JobCancelled.DRAINED, since + HANG_TIME));
+        .forEach(lease -> lease.end(Cancellation.DRAINED, since + HANG_TIME));
   }
 
   /** Leaves the process to other workers. */
@@ -731,7 +737,7 @@ final class Slots {
     deleting.clear();
     for (Lease lease : List.copyOf(running)) {
       lease.isOver = true;
-      lease.job.cancellation.tell(JobCancelled.LEASE_LOST);
+      lease.job.cancellation.tell(Cancellation.LEASE_LOST);
       free(lease);
     }
     threads.shutdown();

@@ -1,5 +1,8 @@
 package com.github.fastqueue;
 
+import static com.github.fastqueue.Access.ERRORS;
+
+import com.github.fastqueue.ErrorAccess.ErrorKind;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.net.URI;
@@ -182,14 +185,17 @@ final class Socket implements WebSocket.Listener {
   }
 
   private FastQueueException refusal(Throwable cause) {
-    for (Throwable one : Reason.chain(cause)) {
+    for (Throwable one : Causes.chain(cause)) {
       if (one instanceof WebSocketHandshakeException handshake) {
-        FastQueueException error = Errors.ofResponse(url, handshake.getResponse()).inDoubt(false);
-        if (error.status == 426) {
-          return new FastQueueException.Invalid(
-                  error.code,
-                  "Workers need WebSockets. Let the proxy at " + url + " pass the header Upgrade.")
-              .withStatus(426);
+        FastQueueException error =
+            ERRORS.inDoubt(Errors.ofResponse(url, handshake.getResponse()), false);
+        if (error.status() == 426) {
+          return ERRORS.withStatus(
+              ERRORS.create(
+                  ErrorKind.INVALID,
+                  error.code(),
+                  "Workers need WebSockets. Let the proxy at " + url + " pass the header Upgrade."),
+              426);
         }
         return error;
       }

@@ -65,7 +65,7 @@ final class StandardCodec implements Codec {
     } catch (MalformedJsonException | EOFException e) {
       throw new IOException("it is not JSON.", e);
     } catch (JsonParseException | IllegalStateException e) { // the second line is a link
-      throw new IOException(Reason.message(e).lines().findFirst().orElse(""), e);
+      throw new IOException(Causes.message(e).lines().findFirst().orElse(""), e);
     }
   }
 }

@@ -1,5 +1,7 @@
 package com.github.fastqueue;
 
+import static com.github.fastqueue.Access.JOBS;
+
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -13,11 +15,14 @@ import java.util.concurrent.ForkJoinPool;
  * failure is thrown only when no other step runs, so nothing overtakes a compensation.
  */
 final class Step<T> {
+  /** What the handler has set in {@link StepOptions}. */
+  record Options(int attempts, Duration timeout, RollbackOptions rollback) {}
+
   final String name;
   final FollowUps sends = new FollowUps();
 
   private final Flow flow;
-  private final Job job;
+  private final JobRun job;
   private final Format<T> format;
   private final int attempts;
   private final Duration timeout;
@@ -31,14 +36,14 @@ final class Step<T> {
   /** The step of any job that waits in this thread until this step has ended, or null. */
   private final Step<?> below = Flow.INSIDE.get();
 
-  Step(Flow flow, String name, Format<T> format, StepOptions options) {
+  Step(Flow flow, String name, Format<T> format, Options options) {
     this.flow = flow;
     this.job = flow.job;
     this.name = name;
     this.format = format;
-    this.attempts = options.attempts;
-    this.timeout = options.timeout;
-    this.rollback = flow.rollback.declare(name, options.rollback);
+    this.attempts = options.attempts();
+    this.timeout = options.timeout();
+    this.rollback = flow.rollback.declare(name, options.rollback());
     this.timer = new StepTimer(job, name);
     this.tries = flow.tries(name, attempts);
     this.replayTime = flow.guard.replayTime();
@@ -58,7 +63,7 @@ final class Step<T> {
    * Returns the text of the timeout that the job's step around the current code has reached, or
    * null.
    */
-  static String reachedTimeout(Job job) {
+  static String reachedTimeout(JobRun job) {
     Step<?> step = Flow.INSIDE.get();
     String cause = step != null && step.job == job ? step.timer.cause() : null;
     return cause != null && isCaller() ? cause : null;
@@ -134,16 +139,16 @@ final class Step<T> {
     if (flow.awaitOthers()) {
       throw flow.leave(null);
     }
-    var failure = new StepFailed(name, (String) fields.get("Error"));
-    failure.isTechnical = Objects.equals(fields.get("Technical"), true);
+    var failure = JOBS.newStepFailed(name, (String) fields.get("Error"));
+    JOBS.setTechnical(failure, Objects.equals(fields.get("Technical"), true));
     return flow.failureSends.raise(name, failure);
   }
 
   /** The next run gets a new failure. An older one is a GiveUp, or the runs might never end. */
   private Throwable insteadOfRestart() {
     String reason = "step \"" + name + "\" has failed beside job.restart: " + fields.get("Error");
-    return Reason.decision(lastFailure) instanceof GiveUp
-        ? new GiveUp(reason).fromLibrary()
+    return Causes.decision(lastFailure) instanceof GiveUp
+        ? JOBS.fromLibrary(new GiveUp(reason))
         : lastFailure;
   }
 
@@ -183,7 +188,7 @@ final class Step<T> {
     fields.putAll(replayTime);
     String earlier = tries.earlierFailure();
     if (earlier != null) {
-      return saveFailure(new GiveUp(earlier).fromLibrary(), !tries.hasKeptDecision());
+      return saveFailure(JOBS.fromLibrary(new GiveUp(earlier)), !tries.hasKeptDecision());
     }
     // A try keeps the retry of a dead letter in its queue.
     end = tries.needsCounter() || rollback.isUsed() || job.diedIn().isPresent() ? countTry() : null;
@@ -206,7 +211,7 @@ final class Step<T> {
       return Flow.End.ROLLBACK;
     }
     if (job.cancellation.cause() != null) {
-      return Flow.End.of(new JobCancelled(job.cancellation.cause()));
+      return Flow.End.of(JOBS.newJobCancelled(job.cancellation.cause()));
     }
     return job.host.isStopping(job) ? Flow.End.STOPPED : null;
   }
@@ -228,7 +233,7 @@ final class Step<T> {
   }
 
   private Object call(Callable<T> function) throws Exception {
-    Tracer.Span span = job.settings.tracing.step(job, name);
+    Tracer.Span span = job.settings.tracing.step(job.view, name);
     Throwable failure = null;
     Flow.INSIDE.set(this);
     job.cancellation.enter();
@@ -300,24 +305,24 @@ final class Step<T> {
 
   /** After the time limit, no step could undo anything, so that is no saved failure. */
   private Flow.End fail(Throwable error) {
-    List<Throwable> chain = Reason.chain(error);
+    List<Throwable> chain = Causes.chain(error);
     if (chain.contains(flow.waitExit)) { // the function has joined another thread
       return Flow.End.invalid(
           "a wait or call is inside step \""
               + name
               + "\", where a replay would skip it. Move it out of the step");
     }
-    GiveUp death = InTransactionException.asDeath(error);
+    GiveUp death = Causes.deathInTransaction(error);
     if (death != null) {
       return withoutTry(Flow.End.of(death));
     }
-    if (Reason.isSnooze(error)) {
+    if (Causes.isSnooze(error)) {
       return withoutTry(Flow.End.of(error));
     }
     if (flow.hasFirmEnd() && chain.stream().anyMatch(RunEnded.class::isInstance)) {
       return withoutTry(flow.ended()); // the function has joined an unfinished step
     }
-    if (Reason.decision(error) instanceof GiveUp) {
+    if (Causes.decision(error) instanceof GiveUp) {
       return saveFailure(error);
     }
     if (job.cancellation.cause() != null) {
@@ -349,7 +354,7 @@ final class Step<T> {
   }
 
   private Flow.End saveFailure(Throwable error) {
-    return saveFailure(error, error instanceof StepTimer.Expired || !GiveUp.isFromUser(error));
+    return saveFailure(error, error instanceof StepTimer.Expired || !JOBS.isFromUser(error));
   }
 
   private Flow.End saveFailure(Throwable error, boolean isTechnical) {
@@ -362,7 +367,7 @@ final class Step<T> {
     if (rollback.commits || name.equals(flow.rollback.commit)) {
       return failCommit(error, reason);
     }
-    boolean mayBeFromStop = Reason.decision(error) == null;
+    boolean mayBeFromStop = Causes.decision(error) == null;
     boolean mustWait = !flow.tryTurn(this);
     Log.error(job + ": step " + name + " has failed its last attempt", error);
     Flow.End end =
@@ -376,7 +381,7 @@ final class Step<T> {
   private Flow.End failCommit(Throwable error, String reason) {
     Log.error(job + ": step " + name + " has failed its last attempt", error);
     if (!hasHadNoEffect(error)) {
-      return Flow.End.of(new GiveUp(reason).fromLibrary());
+      return Flow.End.of(JOBS.fromLibrary(new GiveUp(reason)));
     }
     Flow.End end = awaitTurn();
     if (end != null) {
@@ -393,11 +398,11 @@ final class Step<T> {
   /** The request of a function that was cut off, or that has a second error, may still arrive. */
   private boolean hasHadNoEffect(Throwable error) {
     boolean wasCutOff = error instanceof StepTimer.Expired || job.cancellation.cause() != null;
-    if (wasCutOff || !GiveUp.isFromUser(error)) {
+    if (wasCutOff || !JOBS.isFromUser(error)) {
       return false;
     }
-    List<Throwable> chain = Reason.chain(error);
-    List<Throwable> upToGiveUp = chain.subList(0, chain.indexOf(Reason.decision(error)) + 1);
+    List<Throwable> chain = Causes.chain(error);
+    List<Throwable> upToGiveUp = chain.subList(0, chain.indexOf(Causes.decision(error)) + 1);
     return upToGiveUp.stream().allMatch(one -> one.getSuppressed().length == 0);
   }
 

@@ -10,11 +10,11 @@ final class StepLimits {
 
   private StepLimits() {}
 
-  static int maxEntries(Job job) {
+  static int maxEntries(JobRun job) {
     return hasExtraRoom(job) ? MAX_DEAD_LETTER_ENTRIES : MAX_ENTRIES;
   }
 
-  static String tooManyEntries(Job job, String noun, String name, int sum) {
+  static String tooManyEntries(JobRun job, String noun, String name, int sum) {
     String loop = "Continue a long loop with job.restart";
     String remedy = noun.equals("call") ? FEWER_CHILDREN + ". " + loop : loop;
     return "with %s \"%s\", the job would have %s entries, and the limit is %s. %s"
@@ -22,7 +22,7 @@ final class StepLimits {
   }
 
   /** Explains the reason "result_too_large" of a child. */
-  static String resultTooLarge(Job job) {
+  static String resultTooLarge(JobRun job) {
     long bytes =
         job.message.list("Steps").stream()
             .filter(entry -> !entry.text("Kind").equals("signal"))
@@ -34,7 +34,7 @@ final class StepLimits {
         .formatted(bytes, hasExtraRoom(job) ? "1.25 MiB" : "1 MiB");
   }
 
-  private static boolean hasExtraRoom(Job job) {
+  private static boolean hasExtraRoom(JobRun job) {
     return job.diedIn().isPresent();
   }
 }

@@ -9,8 +9,12 @@ public final class StepOptions {
   Duration timeout;
   final RollbackOptions rollback = new RollbackOptions();
 
-  StepOptions(Consumer<StepOptions> given) {
-    given.accept(this);
+  private StepOptions() {}
+
+  static Step.Options read(Consumer<StepOptions> given) {
+    var options = new StepOptions();
+    given.accept(options);
+    return new Step.Options(options.attempts, options.timeout, options.rollback);
   }
 
   /** The tries after which the step fails for good. Default: 0, for the queue's maxAttempts. */
@@ -44,7 +48,7 @@ public final class StepOptions {
    * {@code set}.
    */
   public <I> StepOptions onRollback(JobQueue<I, ?> to, I data, Consumer<SendOptions> options) {
-    rollback.onRollback = () -> to.outgoing(data, options).to(to);
+    rollback.onRollback = () -> to.ref.outgoing(data, options).to(to.ref);
     return this;
   }
 

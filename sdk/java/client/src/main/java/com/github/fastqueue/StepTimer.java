@@ -1,5 +1,7 @@
 package com.github.fastqueue;
 
+import static com.github.fastqueue.Access.JOBS;
+
 import java.time.Duration;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
@@ -15,12 +17,12 @@ final class StepTimer {
 
   private static final int WARNING_DELAY_SECONDS = 2;
 
-  private final Job job;
+  private final JobRun job;
   private final String name;
   private final Cancellation cancellation = new Cancellation();
   private final CountDownLatch ended = new CountDownLatch(1);
 
-  StepTimer(Job job, String name) {
+  StepTimer(JobRun job, String name) {
     this.job = job;
     this.name = name;
   }
@@ -43,9 +45,9 @@ final class StepTimer {
     if (cause == null) {
       return error;
     }
-    if (Reason.decision(error) instanceof RetryAfter retry && retry.isSnooze()) {
+    if (Causes.decision(error) instanceof RetryAfter retry && JOBS.isSnooze(retry)) {
       var counted = new RetryAfter(retry.delay(), cause); // with a reason, it uses the try
-      Reason.pauses(error).forEach(counted::addSuppressed);
+      Causes.pauses(error).forEach(counted::addSuppressed);
       return counted;
     }
     return new Expired(cause, error);

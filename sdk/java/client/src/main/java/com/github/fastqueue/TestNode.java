@@ -205,7 +205,7 @@ public final class TestNode implements AutoCloseable {
     synchronized (Gate.GATE) {
       return Gate.GATE.members.stream()
           .filter(Slots::wantsJobs)
-          .filter(slots -> slots.queue.client.settings.addresses.contains(url))
+          .filter(slots -> slots.queue.api.settings.addresses.contains(url))
           .map(slots -> slots.queue.name())
           .distinct()
           .toList();

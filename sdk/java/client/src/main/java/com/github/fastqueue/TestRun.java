@@ -64,7 +64,7 @@ public final class TestRun<I, O> {
 
     /** Returns "queue" or "group" if {@link #error} asks for that pause. */
     public Optional<String> pause() {
-      return error.flatMap(e -> Reason.pauses(e).stream().findFirst()).map(e -> e.pauseScope);
+      return error.flatMap(e -> Causes.pauses(e).stream().findFirst()).map(e -> e.pauseScope);
     }
 
     /** Returns the compensations that neither a rollback has sent nor a commit has dropped. */
@@ -213,9 +213,9 @@ public final class TestRun<I, O> {
 
   /** Runs the handler in this thread. */
   public Result<O> run(I data) {
-    var handling = new Handling<>(queue, handler, middleware, List.of());
+    var handling = new Handling<>(queue.ref, handler, middleware, List.of());
     var host = new Rehearsal(isLast ? 1 : 0, queue.client.settings.codec, signals, children);
-    Outgoing sent = queue.outgoing(data, options);
+    Outgoing sent = queue.ref.outgoing(data, options);
     host.stopAt(stopAt, stopReason, stopsAtStep);
     int restarts = 0;
     for (int attempt = failures.size() + 1; ; attempt = 1) {
@@ -254,30 +254,31 @@ public final class TestRun<I, O> {
   /** Calls a batch handler once in this thread, and returns the outcome of each job. */
   public static <I, O> List<Result<O>> runBatch(
       JobQueue<I, O> queue, BatchHandler<I> handler, List<I> data) {
-    var jobs = new ArrayList<Job>();
+    var jobs = new ArrayList<JobRun>();
     for (I payload : data) {
       var run = of(queue, null).id(new UUID(0, jobs.size() + 1L).toString());
       var host = new Rehearsal(0, queue.client.settings.codec, List.of(), Map.of());
-      Fields message = run.message(queue.outgoing(payload, run.options), 1, 0, host);
+      Fields message = run.message(queue.ref.outgoing(payload, run.options), 1, 0, host);
       jobs.add(run.job(message, host));
     }
-    var errors = new HashMap<Job, Throwable>();
-    var done = new BatchHandling<>(queue, handler, data.size(), 0).attempt(jobs, errors);
+    var errors = new HashMap<JobRun, Throwable>();
+    var done = new BatchHandling<>(queue.ref, handler, data.size(), 0).attempt(jobs, errors);
     return jobs.stream().map(job -> outcome(queue, job, done.get(job), errors.get(job))).toList();
   }
 
-  private static <O> Result<O> outcome(JobQueue<?, O> queue, Job job, Ending end, Throwable error) {
+  private static <O> Result<O> outcome(
+      JobQueue<?, O> queue, JobRun job, Ending end, Throwable error) {
     var host = (Rehearsal) job.host;
     if (error != null) {
       return host.failed(job, error);
     }
     var text = (String) end.fields().getOrDefault("Result", "");
-    O result = UnsavedValue.decode("The result", text, queue.results);
+    O result = UnsavedValue.decode("The result", text, queue.ref.results);
     return host.result(result, null, job.followUps.list());
   }
 
-  private Job job(Fields message, Rehearsal host) {
-    return new Job(queue, message, host, Delivery.SIMULATED);
+  private JobRun job(Fields message, Rehearsal host) {
+    return new JobRun(queue.ref, message, host, Delivery.SIMULATED);
   }
 
   private Fields message(Outgoing sent, int attempt, int restarts, Rehearsal host) {

@@ -1,5 +1,8 @@
 package com.github.fastqueue;
 
+import static com.github.fastqueue.Access.ERRORS;
+
+import com.github.fastqueue.ErrorAccess.ErrorKind;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -38,8 +41,10 @@ final class Tls {
       context.init(certFile == null ? null : identity(certFile), authorities, null);
       return context;
     } catch (IOException | GeneralSecurityException | IllegalArgumentException e) {
-      throw new FastQueueException.Invalid(
-          "certificate", "Cannot use " + reading + " as a PEM file: " + e.getMessage());
+      throw ERRORS.create(
+          ErrorKind.INVALID,
+          "certificate",
+          "Cannot use " + reading + " as a PEM file: " + e.getMessage());
     }
   }
 

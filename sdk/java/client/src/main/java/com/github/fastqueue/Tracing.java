@@ -58,7 +58,7 @@ final class Tracing {
     }
     Tracer.Span[] span = {NONE};
     guarded(() -> span[0] = start.apply(tracer));
-    return error -> guarded(() -> span[0].end(Reason.isSnooze(error) ? null : error));
+    return error -> guarded(() -> span[0].end(Causes.isSnooze(error) ? null : error));
   }
 
   private static void guarded(Runnable call) {

@@ -85,7 +85,7 @@ final class Transport {
 
   /** Reports whether an error comes from the HttpClient itself instead of the network. */
   boolean discardIfDead(HttpClient client, Throwable error) {
-    boolean isDead = Reason.chain(error).stream().anyMatch(Transport::isSignOfDeath);
+    boolean isDead = Causes.chain(error).stream().anyMatch(Transport::isSignOfDeath);
     if (isDead) {
       discard(client);
     }
@@ -96,7 +96,7 @@ final class Transport {
     return error instanceof OutOfMemoryError
         || error instanceof RejectedExecutionException
         || error instanceof ClosedSelectorException
-        || Reason.message(error).contains("selector manager closed");
+        || Causes.message(error).contains("selector manager closed");
   }
 
   /** If the client is alive after all, its open requests and streams go on. */

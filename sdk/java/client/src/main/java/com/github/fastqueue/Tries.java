@@ -13,9 +13,9 @@ import java.util.Optional;
 final class Tries {
   /** Begin the errors of attempts in which no failure can be saved. */
   private static final List<String> CUT_OFF =
-      List.of("lease_expired", "time_limit:", "process_died", JobCancelled.TIME_LIMIT);
+      List.of("lease_expired", "time_limit:", "process_died", Cancellation.TIME_LIMIT);
 
-  private final Job job;
+  private final JobRun job;
   private final String name;
   private final int attempts;
   private int count;
@@ -23,7 +23,7 @@ final class Tries {
   private String keptFailure;
 
   /** The counter is that of the delivery, or null. With 0 attempts, nothing is counted. */
-  Tries(Job job, String name, int attempts, Fields counter) {
+  Tries(JobRun job, String name, int attempts, Fields counter) {
     this.job = job;
     this.name = name;
     this.attempts = attempts;
@@ -132,7 +132,7 @@ final class Tries {
   }
 
   private Optional<String> cutOff() {
-    List<Job.Failure> failures = job.failures();
+    List<Job.Failure> failures = job.view.failures();
     String newest = failures.isEmpty() ? "" : failures.get(failures.size() - 1).error();
     return CUT_OFF.stream().anyMatch(newest::startsWith) ? Optional.of(newest) : Optional.empty();
   }

@@ -1,5 +1,9 @@
 package com.github.fastqueue;
 
+import static com.github.fastqueue.Access.ERRORS;
+import static com.github.fastqueue.Access.JOBS;
+
+import com.github.fastqueue.ErrorAccess.ErrorKind;
 import java.util.AbstractMap;
 import java.util.Map;
 import java.util.Set;
@@ -36,7 +40,7 @@ final class UnsavedValue extends AbstractMap<String, Object> {
   static <T> T decodeNow(String what, String text, Format<T> format) {
     UnsavedValue unsaved = of(what, text);
     if (unsaved != null) {
-      throw new FastQueueException.Invalid("invalid_" + format.what(), unsaved.problem);
+      throw ERRORS.create(ErrorKind.INVALID, "invalid_" + format.what(), unsaved.problem);
     }
     return format.decodeStored(text);
   }
@@ -49,7 +53,7 @@ final class UnsavedValue extends AbstractMap<String, Object> {
 
   @Override
   public Set<Entry<String, Object>> entrySet() {
-    throw new GiveUp("invalid_step: " + problem).fromLibrary();
+    throw JOBS.fromLibrary(new GiveUp("invalid_step: " + problem));
   }
 
   @Override

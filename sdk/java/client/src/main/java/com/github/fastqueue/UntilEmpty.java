@@ -44,12 +44,12 @@ record UntilEmpty(Shift shift, List<Slots> slots) implements Runnable {
   }
 
   private static boolean isEmpty(Slots slots) {
-    JobQueue<?, ?> queue = slots.queue;
+    QueueRef<?, ?> queue = slots.queue;
     try {
-      Fields details = QueueSetup.details(queue.client.api, queue.name());
+      Fields details = queue.api.queueDetails(queue.name());
       return details.flag("paused") || details.number("ready") + details.number("leased") == 0;
     } catch (FastQueueException e) {
-      if (e.isTemporary()) {
+      if (Errors.isTemporary(e)) {
         return false;
       }
       throw e;

@@ -11,7 +11,7 @@ final class WaitingDelete {
   final SendRetries retries;
   boolean isPaused;
 
-  private final Job job;
+  private final JobRun job;
   private final Ending ending;
   private final Receipts receipts;
   private final Consumer<FastQueueException> done;
@@ -19,7 +19,7 @@ final class WaitingDelete {
   private String progress = "";
   private double triedAt;
 
-  WaitingDelete(Job job, Ending ending, Receipts receipts, Consumer<FastQueueException> done) {
+  WaitingDelete(JobRun job, Ending ending, Receipts receipts, Consumer<FastQueueException> done) {
     this.job = job;
     this.ending = ending;
     this.receipts = receipts;
@@ -58,7 +58,7 @@ final class WaitingDelete {
 
   /** Ends the wait if the missing queue is the job's own. */
   private void renewed(FastQueueException error) {
-    if (error != null && error.is("queue_not_found")) {
+    if (error != null && error.code().equals("queue_not_found")) {
       retries.giveUpOnQueue();
     }
   }

@@ -1,5 +1,7 @@
 package com.github.fastqueue;
 
+import static com.github.fastqueue.Access.JOBS;
+
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -12,25 +14,25 @@ final class Waits {
 
   private Waits() {}
 
-  static void sleep(Flow flow, String name, Duration delay, WaitOptions options) {
+  static void sleep(Flow flow, String name, Duration delay, boolean isStoppable) {
     flow.locked(() -> {
       flow.enter("wait", name);
-      return await(flow, "sleep", List.of(name), delay, options);
+      return await(flow, "sleep", List.of(name), delay, isStoppable);
     });
   }
 
   static <T> T signal(
-      Flow flow, String name, Format<T> format, Duration timeout, WaitOptions options) {
+      Flow flow, String name, Format<T> format, Duration timeout, boolean isStoppable) {
     Fields end =
         flow.locked(() -> {
           flow.enter("wait", name);
-          return await(flow, "signal", List.of(name), timeout, options);
+          return await(flow, "signal", List.of(name), timeout, isStoppable);
         });
     return value(flow, end, format);
   }
 
   static <T> Job.Signal<T> anySignal(
-      Flow flow, List<String> given, Format<T> format, Duration timeout, WaitOptions options) {
+      Flow flow, List<String> given, Format<T> format, Duration timeout, boolean isStoppable) {
     List<String> names = given == null ? List.of() : given.stream().distinct().toList();
     Fields end =
         flow.locked(() -> {
@@ -40,7 +42,7 @@ final class Waits {
                 "waitAny needs 1 to " + MAX_NAMES + " names, but has " + names.size());
           }
           names.forEach(name -> flow.checkName("each signal of waitAny", name));
-          return await(flow, "signal", names, timeout, options);
+          return await(flow, "signal", names, timeout, isStoppable);
         });
     return new Job.Signal<>(end.text("Name"), value(flow, end, format));
   }
@@ -87,7 +89,7 @@ final class Waits {
     if (flow.awaitOthers()) {
       throw flow.leave(null);
     }
-    flow.stopped = new Stopped(end.text("Name"), end.text("Value"), resultsAtStop.get());
+    flow.stopped = JOBS.newStopped(end.text("Name"), end.text("Value"), resultsAtStop.get());
     throw flow.failureSends.raise(end.text("Name"), flow.stopped);
   }
 
@@ -116,9 +118,8 @@ final class Waits {
   }
 
   private static Fields await(
-      Flow flow, String kind, List<String> names, Duration delay, WaitOptions options) {
-    boolean takesStop =
-        options.isStoppable && kind.equals("signal") && extendsStoppedWait(flow, names);
+      Flow flow, String kind, List<String> names, Duration delay, boolean isStoppable) {
+    boolean takesStop = isStoppable && kind.equals("signal") && extendsStoppedWait(flow, names);
     Fields end = read(flow, kind, flow.waits.take(kind, names, takesStop), List::of);
     if (end != null) {
       return end;
@@ -143,12 +144,12 @@ final class Waits {
     if (names.size() > 1) {
       wait.put("OtherNames", names.subList(1, names.size()));
     }
-    throw begin(flow, wait, delay, options.isStoppable);
+    throw begin(flow, wait, delay, isStoppable);
   }
 
   private static <T> T value(Flow flow, Fields end, Format<T> format) {
     if (end.text("Kind").equals("timeout")) {
-      throw flow.failureSends.raise(end.text("Name"), new SignalTimeout(end.text("Name")));
+      throw flow.failureSends.raise(end.text("Name"), JOBS.newSignalTimeout(end.text("Name")));
     }
     boolean isText = WaitRecords.isSentSignal(end) && flow.job.payloads.codec() == null;
     boolean takesText =

@@ -1,27 +1,14 @@
 package com.github.fastqueue;
 
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.ThreadFactory;
 import java.util.function.Consumer;
 
 /** How a worker runs the jobs of one queue. */
 public final class WorkOptions {
-  int concurrency; // 0: the default
-  int visibility = 30; // seconds, like the next two
-  double timeLimit = Clock.NEVER;
-  double drainTime = 30;
-  boolean untilEmpty;
-  boolean keepSlot;
-  volatile boolean byGroup;
-  Framework framework; // or null
-  ThreadFactory threadFactory;
-  Runnable beforeStep = () -> {};
-  Middleware aroundStep = (job, next) -> next.call();
-  Consumer<Runnable> afterFollowUp = drop -> {};
-  final List<Middleware> middleware = new ArrayList<>();
+
+  final WorkSettings settings = new WorkSettings();
 
   WorkOptions() {}
 
@@ -30,7 +17,7 @@ public final class WorkOptions {
    * worker that has {@link Worker#concurrency}.
    */
   public WorkOptions concurrency(int concurrency) {
-    this.concurrency = Checks.range("concurrency", concurrency, 1, 100_000);
+    settings.concurrency = Checks.range("concurrency", concurrency, 1, 100_000);
     return this;
   }
 
@@ -39,7 +26,7 @@ public final class WorkOptions {
    * hours. Jobs can take longer. Default: 30 s, whatever the setting of the queue is.
    */
   public WorkOptions visibilityTimeout(Duration timeout) {
-    visibility =
+    settings.visibility =
         Checks.range(
             "visibilityTimeout in seconds",
             Checks.wholeSeconds("visibilityTimeout", timeout),
@@ -54,8 +41,8 @@ public final class WorkOptions {
    * Job#check} in long loops. Default: null, which means no limit.
    */
   public WorkOptions timeLimit(Duration limit) {
-    timeLimit = limit == null ? Clock.NEVER : Checks.seconds("timeLimit", limit);
-    if (timeLimit == 0) {
+    settings.timeLimit = limit == null ? Clock.NEVER : Checks.seconds("timeLimit", limit);
+    if (settings.timeLimit == 0) {
       throw Errors.invalid("timeLimit must be above 0. Give null for no limit.");
     }
     return this;
@@ -66,7 +53,7 @@ public final class WorkOptions {
    * Keep it below the time after which your platform kills the process. Default: 30 s.
    */
   public WorkOptions drainTime(Duration time) {
-    drainTime = Checks.seconds("drainTime", time);
+    settings.drainTime = Checks.seconds("drainTime", time);
     return this;
   }
 
@@ -76,7 +63,7 @@ public final class WorkOptions {
    * as a GPU. By default, another job gets the slot after two seconds.
    */
   public WorkOptions keepSlot() {
-    keepSlot = true;
+    settings.keepSlot = true;
     return this;
   }
 
@@ -85,19 +72,19 @@ public final class WorkOptions {
    * form batches of their own. Default: groups are mixed until a whole batch pauses its groups.
    */
   public WorkOptions byGroup() {
-    byGroup = true;
+    settings.byGroup = true;
     return this;
   }
 
   /** Adds middleware around the handler. The first one is the outermost. */
   public WorkOptions middleware(Middleware middleware) {
-    this.middleware.add(Objects.requireNonNull(middleware, "middleware"));
+    settings.middleware.add(Objects.requireNonNull(middleware, "middleware"));
     return this;
   }
 
   /** Does what {@link Worker#untilEmpty} does, for all queues of the worker. */
   public WorkOptions untilEmpty() {
-    untilEmpty = true;
+    settings.untilEmpty = true;
     return this;
   }
 
@@ -106,7 +93,7 @@ public final class WorkOptions {
    * means daemon threads, so that a job that hangs cannot keep the JVM alive.
    */
   public WorkOptions threadFactory(ThreadFactory factory) {
-    threadFactory = factory;
+    settings.threadFactory = factory;
     return this;
   }
 
@@ -117,7 +104,7 @@ public final class WorkOptions {
    * step, the job runs again instead. Default: none.
    */
   public WorkOptions beforeStep(Runnable check) {
-    beforeStep = Objects.requireNonNull(check, "check");
+    settings.beforeStep = Objects.requireNonNull(check, "check");
     return this;
   }
 
@@ -126,7 +113,7 @@ public final class WorkOptions {
    * into other threads. Default: none.
    */
   public WorkOptions aroundStep(Middleware wrapper) {
-    aroundStep = Objects.requireNonNull(wrapper, "wrapper");
+    settings.aroundStep = Objects.requireNonNull(wrapper, "wrapper");
     return this;
   }
 
@@ -135,7 +122,7 @@ public final class WorkOptions {
    * A framework can call the action after a rollback, until the handler returns. Default: none.
    */
   public WorkOptions afterFollowUp(Consumer<Runnable> observer) {
-    afterFollowUp = Objects.requireNonNull(observer, "observer");
+    settings.afterFollowUp = Objects.requireNonNull(observer, "observer");
     return this;
   }
 }

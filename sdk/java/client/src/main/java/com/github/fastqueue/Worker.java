@@ -73,12 +73,12 @@ public final class Worker implements AutoCloseable {
   /** Adds a queue with options. */
   public <I, O> Worker add(
       JobQueue<I, O> queue, Handler<I, O> handler, Consumer<WorkOptions> options) {
-    WorkOptions given = prepare(queue, options);
+    WorkSettings given = prepare(queue, options);
     if (given.byGroup) {
       throw Errors.invalid("byGroup is an option of batches. Remove it, or give a batch size.");
     }
-    var handling = new Handling<>(queue, handler, middleware, given.middleware);
-    assignments.add(new Shift.Assignment(queue, handling, null, given));
+    var handling = new Handling<>(queue.ref, handler, middleware, given.middleware);
+    assignments.add(new Shift.Assignment(queue.ref, handling, null, given));
     return this;
   }
 
@@ -95,22 +95,22 @@ public final class Worker implements AutoCloseable {
       Duration wait,
       BatchHandler<I> handler,
       Consumer<WorkOptions> options) {
-    WorkOptions given = prepare(queue, o -> options.accept(o.concurrency(2)));
+    WorkSettings given = prepare(queue, o -> options.accept(o.concurrency(2)));
     Objects.requireNonNull(handler, "handler");
     Checks.range("The batch size", size, 1, 1000);
     Checks.range("With this batch size, concurrency", given.concurrency, 1, 100_000 / size - 1);
     Checks.range("The batch wait in seconds", Checks.wholeSeconds("The batch wait", wait), 0, 60);
-    var batch = new BatchHandling<>(queue, handler, size, Checks.seconds("wait", wait));
-    assignments.add(new Shift.Assignment(queue, null, batch, given));
+    var batch = new BatchHandling<>(queue.ref, handler, size, Checks.seconds("wait", wait));
+    assignments.add(new Shift.Assignment(queue.ref, null, batch, given));
     return this;
   }
 
-  private WorkOptions prepare(JobQueue<?, ?> queue, Consumer<WorkOptions> options) {
+  private WorkSettings prepare(JobQueue<?, ?> queue, Consumer<WorkOptions> options) {
     checkNew();
     for (Shift.Assignment other : assignments) {
-      JobQueue<?, ?> known = other.queue();
+      QueueRef<?, ?> known = other.queue();
       if (known.name().equals(queue.name())
-          && known.client.settings.addresses.equals(queue.client.settings.addresses)) {
+          && known.api.settings.addresses.equals(queue.client.settings.addresses)) {
         throw Errors.invalid(
             "The queue "
                 + queue.name()
@@ -118,12 +118,13 @@ public final class Worker implements AutoCloseable {
                 + " Use concurrency for more jobs at a time, or a topic for a copy each.");
       }
     }
-    var given = new WorkOptions();
+    var builder = new WorkOptions();
+    WorkSettings given = builder.settings;
     given.framework = queue.client.framework;
     if (given.framework != null) {
-      given.framework.configure(given);
+      given.framework.configure(builder);
     }
-    options.accept(given);
+    options.accept(builder);
     queue.client.handled.add(queue.name());
     untilEmpty |= given.untilEmpty;
     return given;
@@ -237,12 +238,12 @@ public final class Worker implements AutoCloseable {
   /** The stream confirms only the rights, and can reject a queue at any later time. */
   private void checkQueues() throws InterruptedException {
     for (Shift.Assignment one : assignments) {
-      JobQueue<?, ?> queue = one.queue();
-      if (queue.client.api.readyForWorker.remove(queue.name())) {
+      QueueRef<?, ?> queue = one.queue();
+      if (queue.api.readyForWorker.remove(queue.name())) {
         continue;
       }
       try {
-        if (Boolean.TRUE.equals(queue.details().get("topic"))) {
+        if (Boolean.TRUE.equals(queue.api.queueDetails(queue.name()).toMap().get("topic"))) {
           throw Errors.invalid(queue.name() + " is a topic. Use a queue that subscribes to it.");
         }
       } catch (FastQueueException e) {
@@ -250,7 +251,7 @@ public final class Worker implements AutoCloseable {
           close();
           throw new InterruptedException();
         }
-        if (!e.isTemporary()) { // a connected worker outlasts an outage
+        if (!Errors.isTemporary(e)) { // a connected worker outlasts an outage
           shift.fail(e);
           await(shift.ended);
         }

@@ -1,5 +1,7 @@
 package com.github.fastqueue;
 
+import static com.github.fastqueue.Access.ERRORS;
+
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -16,7 +18,7 @@ import java.util.function.Predicate;
 final class Writes {
   /** An operation. Its callback gets null for a success, in the loop. */
   static final class Write {
-    final Job job;
+    final JobRun job;
     final String action;
     final String fields;
     final double deadline;
@@ -28,7 +30,11 @@ final class Writes {
     double pausedUntil;
 
     Write(
-        Job job, String action, String fields, double deadline, Consumer<FastQueueException> done) {
+        JobRun job,
+        String action,
+        String fields,
+        double deadline,
+        Consumer<FastQueueException> done) {
       this.job = job;
       this.action = action;
       this.fields = fields;
@@ -92,28 +98,29 @@ final class Writes {
         write.done.accept(
             refusal != null
                 ? refusal
-                : Errors.noResponse("No node has responded in time.").inDoubt(true)));
+                : ERRORS.inDoubt(Errors.noResponse("No node has responded in time."), true)));
   }
 
   void finish(long number, FastQueueException error) {
-    if (error != null && error.isInDoubt() && !error.is("session_expired")) {
+    if (error != null && Errors.isInDoubt(error) && !error.code().equals("session_expired")) {
       open.get(number).isInDoubt = true; // the next connection repeats it
       return;
     }
     Write write = open.remove(number);
     if (error == null) {
       write.done.accept(null);
-    } else if (error.status == 401
-        || error.isTemporary()
-        || error.is("limit_reached")
-        || error.is("session_expired")) {
+    } else if (error.status() == 401
+        || Errors.isTemporary(error)
+        || error.code().equals("limit_reached")
+        || error.code().equals("session_expired")) {
       write.isInDoubt = false;
       write.pausedUntil =
           Math.min(Clock.now() + Errors.pause(error, ++write.failures), deadline(write));
       paused.add(write);
     } else if (write.isOrphan) {
-      boolean hasLeft = error.is("message_not_found") && !write.action.equals("RenewLease");
-      write.done.accept(hasLeft ? null : error.inDoubt(true));
+      boolean hasLeft =
+          error.code().equals("message_not_found") && !write.action.equals("RenewLease");
+      write.done.accept(hasLeft ? null : ERRORS.inDoubt(error, true));
     } else {
       write.done.accept(error);
     }

@@ -32,7 +32,7 @@ final class BackgroundSteps {
         name,
         attempts,
         () -> {
-          until("the run has ended", job.usedFlow()::hasEnded);
+          until("the run has ended", job.run.usedFlow()::hasEnded);
           work.run();
         });
   }

@@ -266,12 +266,12 @@ class BatchHandlerTest {
         Map.of("Action", "ReceiveMessage", "MaxNumberOfMessages", 3, "VisibilityTimeout", 1);
     new Call(
             client.api,
-            new Request("POST", queue.path(), receive, Request.Effect.REPEATABLE, "Messages"))
+            new Request("POST", queue.ref.path(), receive, Request.Effect.REPEATABLE, "Messages"))
         .run();
     BatchHandler<Integer> handler =
         (data, jobs) -> {
           synchronized (Gate.GATE) {
-            return List.of(jobs.get(0).message.has("Alone") ? Gate.GATE.running : 0);
+            return List.of(jobs.get(0).run.message.has("Alone") ? Gate.GATE.running : 0);
           }
         };
     try (var worker = start(100, MINUTE, handler, o -> {})) {

@@ -19,7 +19,7 @@ class BatchSizesTest {
   private Lease lease(int attempt, boolean isLast) {
     var system = Map.of("ApproximateReceiveCount", attempt);
     var message = Fields.of(Map.of("SystemAttributes", system, isLast ? "Confirm" : "-", true));
-    return new Lease(new Job(queue, message, null, Delivery.SIMULATED), 0, 0, 0);
+    return new Lease(new JobRun(Support.refOf(queue), message, null, Delivery.SIMULATED), 0, 0, 0);
   }
 
   private void end(int times, Lease lease, Ending ending, double now) {

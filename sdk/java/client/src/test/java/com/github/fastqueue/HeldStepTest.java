@@ -49,7 +49,7 @@ class HeldStepTest extends WorkflowFixture {
 
   private Fields peek(JobHandle<?> job) {
     var body = Map.of("Action", "PeekMessage", "MessageId", job.id());
-    var request = new Request("POST", jobs.path(), body, Request.Effect.NONE, "Messages");
+    var request = new Request("POST", jobs.ref.path(), body, Request.Effect.NONE, "Messages");
     return client.api.call(request).list("Messages").get(0);
   }
 

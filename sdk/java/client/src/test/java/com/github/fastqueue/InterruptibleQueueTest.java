@@ -86,12 +86,12 @@ class InterruptibleQueueTest extends WorkflowFixture {
     var job =
         stopped((text, running) -> {
           awaitInterrupt();
-          cause.complete(running.cancellation.cause());
+          cause.complete(running.run.cancellation.cause());
           awaitInterrupt();
           throw new IOException("cleaned up");
         });
     until("the handler cleans up", () -> events.size() == 3);
-    assertEquals(JobCancelled.STOPPED, cause.join());
+    assertEquals(Cancellation.STOPPED, cause.join());
     job.cancel();
     until("the clean-up is interrupted", () -> events.size() == 4);
   }

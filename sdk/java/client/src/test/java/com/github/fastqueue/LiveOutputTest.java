@@ -105,7 +105,7 @@ class LiveOutputTest extends WorkflowFixture {
     var job = run((text, running) -> String.valueOf(ended.complete(running)));
     assertFalse(job.output(0, PATIENCE).iterator().hasNext());
     ended.join().output("late");
-    assertNull(ended.join().output);
+    assertNull(ended.join().run.output);
   }
 
   @Test

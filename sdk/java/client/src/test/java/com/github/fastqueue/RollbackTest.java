@@ -201,7 +201,7 @@ class RollbackTest extends WorkflowFixture {
         job -> {
           Job.Action cutOff =
               () -> {
-                job.cancellation.tell(JobCancelled.TIME_LIMIT);
+                job.run.cancellation.tell(Cancellation.TIME_LIMIT);
                 throw new GiveUp("no answer");
               };
           job.step("ship", cutOff, StepOptions::commit);
@@ -345,7 +345,7 @@ class RollbackTest extends WorkflowFixture {
           began.countDown();
           Support.until(
               "the commit waits",
-              () -> job.usedFlow().isParallel && handler.getState() == Thread.State.WAITING);
+              () -> job.run.usedFlow().isParallel && handler.getState() == Thread.State.WAITING);
           events.add(outcome);
           if (outcome.equals("declined")) {
             throw new GiveUp("declined");

@@ -71,12 +71,13 @@ class ShareTest {
 
   private void shareSlots(FastQueue client, int count, int slots, boolean takesTurns) {
     var shift = new Shift();
-    var session = new Session(client.settings, shift.loop, error -> {});
+    var session =
+        new Session(Support.refOf(client.textQueue("q")).api.settings, shift.loop, error -> {});
     share = new Share(slots, takesTurns, shift.loop, () -> {});
     for (int i = 0; i < count; i++) {
-      var queue = client.textQueue("q" + i);
+      var queue = Support.refOf(client.textQueue("q" + i));
       var handling = new Handling<>(queue, (text, job) -> text, List.of(), List.of());
-      var assignment = new Shift.Assignment(queue, handling, null, new WorkOptions());
+      var assignment = new Shift.Assignment(queue, handling, null, new WorkSettings());
       queues.add(new Slots(shift, session, share, assignment, slots));
       share.add(queues.get(i));
     }

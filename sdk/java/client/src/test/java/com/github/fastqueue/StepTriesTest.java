@@ -83,7 +83,7 @@ class StepTriesTest {
               () -> {
                 Threads.start("notes", notes).join();
                 if (runs.incrementAndGet() <= 2) {
-                  job.cancellation.tell(JobCancelled.TIME_LIMIT);
+                  job.run.cancellation.tell(Cancellation.TIME_LIMIT);
                 }
               },
               2);
@@ -144,7 +144,7 @@ class StepTriesTest {
   void onlyAStepWithAttemptsWritesACounter() {
     for (int attempts : List.of(0, 2)) {
       var host = new Rehearsal(0, Codec.standard(), List.of(), Map.of());
-      var job = new Job(jobs, Fields.of(Map.of()), host, Delivery.SIMULATED);
+      var job = new JobRun(jobs.ref, Fields.of(Map.of()), host, Delivery.SIMULATED).view;
       int written = job.step("pay", Integer.class, () -> host.tries().size(), attempts);
       assertEquals(attempts > 0 ? 1 : 0, written);
     }

@@ -17,6 +17,11 @@ final class Support {
 
   private Support() {}
 
+  /** Lets the tests of the internal packages reach what is behind a queue. */
+  static <I, O> QueueRef<I, O> refOf(JobQueue<I, O> queue) {
+    return queue.ref;
+  }
+
   static void keep(SendOptions options) {
     options.keep(Duration.ofHours(1));
   }

@@ -87,7 +87,7 @@ class TechnicalFailureTest extends WorkflowFixture {
         "book",
         () -> {
           events.add(how);
-          job.flow().end(Flow.End.STOPPED); // as a parallel step could
+          job.run.flow().end(Flow.End.STOPPED); // as a parallel step could
           throw how.equals("bug") ? bug : decision;
         },
         1);

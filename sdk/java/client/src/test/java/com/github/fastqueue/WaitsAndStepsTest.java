@@ -160,7 +160,7 @@ class WaitsAndStepsTest {
                     until(
                         "the wait has begun",
                         () ->
-                            job.usedFlow().hasEnded()
+                            job.run.usedFlow().hasEnded()
                                 && handler.getState() == Thread.State.WAITING);
                     Thread.sleep(1); // notices an interrupt
                   });

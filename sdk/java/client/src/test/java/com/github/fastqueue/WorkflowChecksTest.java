@@ -52,8 +52,8 @@ class WorkflowChecksTest extends WorkflowFixture {
   private Ending inOldCluster(Consumer<Job> work) throws Exception {
     var host = new Rehearsal(0, Codec.standard(), List.of(), Map.of());
     var handling =
-        new Handling<>(jobs, Handler.of((data, job) -> work.accept(job)), List.of(), List.of());
+        new Handling<>(jobs.ref, Handler.of((data, job) -> work.accept(job)), List.of(), List.of());
     var frame = Fields.of(Map.of("Workflow", true, "Rollbacks", true, "Edition", 2));
-    return handling.attempt(new Job(jobs, Fields.of(Map.of()), host, Delivery.of(frame)));
+    return handling.attempt(new JobRun(jobs.ref, Fields.of(Map.of()), host, Delivery.of(frame)));
   }
 }

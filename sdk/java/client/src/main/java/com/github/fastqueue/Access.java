@@ -1,0 +1,39 @@
+package com.github.fastqueue;
+
+import java.lang.invoke.MethodHandles;
+
+/**
+ * The only way from the internal packages to package-private members of the public classes.
+ *
+ * <p>{@link FastQueue} registers the implementations when its class is initialized. That must not
+ * read the constants of this class, or two threads could each wait for the other's class.
+ */
+final class Access {
+  static final ErrorAccess ERRORS;
+  static final JobAccess JOBS;
+
+  static {
+    try {
+      MethodHandles.lookup().ensureInitialized(FastQueue.class);
+    } catch (IllegalAccessException e) {
+      throw new AssertionError("FastQueue is public.", e);
+    }
+    ERRORS = Registry.errors;
+    JOBS = Registry.jobs;
+  }
+
+  /** Takes the implementations. Using a nested class does not initialize the class around it. */
+  static final class Registry {
+    private static volatile ErrorAccess errors;
+    private static volatile JobAccess jobs;
+
+    private Registry() {}
+
+    static void register(ErrorAccess errors, JobAccess jobs) {
+      Registry.errors = errors;
+      Registry.jobs = jobs;
+    }
+  }
+
+  private Access() {}
+}
