@@ -1,5 +1,7 @@
 package com.github.fastqueue;
 
+import com.github.fastqueue.internal.run.ChildCalls;
+import com.github.fastqueue.internal.run.RollbackOptions;
 import java.time.Duration;
 import java.util.function.Consumer;
 

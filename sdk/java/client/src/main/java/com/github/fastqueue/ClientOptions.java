@@ -1,5 +1,6 @@
 package com.github.fastqueue;
 
+import com.github.fastqueue.internal.http.ClientSettings;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.function.Consumer;
@@ -8,7 +9,7 @@ import javax.net.ssl.SSLContext;
 /** The addresses, the credential and the timeouts of a client. Null means the default. */
 public final class ClientOptions {
 
-  final Settings.Given given = new Settings.Given();
+  final ClientSettings.Given given = new ClientSettings.Given();
 
   ClientOptions() {}
 

@@ -1,5 +1,7 @@
 package com.github.fastqueue;
 
+import com.github.fastqueue.internal.codec.CheckedCodec;
+import com.github.fastqueue.internal.codec.StandardCodec;
 import java.lang.reflect.Type;
 import java.util.function.Consumer;
 

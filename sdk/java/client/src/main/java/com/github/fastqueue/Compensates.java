@@ -1,5 +1,8 @@
 package com.github.fastqueue;
 
+import com.github.fastqueue.internal.codec.UnsavedValue;
+import com.github.fastqueue.internal.codec.ValueFormat;
+import com.github.fastqueue.internal.util.Fields;
 import java.lang.reflect.Type;
 import java.util.List;
 import java.util.Optional;
@@ -80,7 +83,7 @@ public final class Compensates {
       return Optional.empty();
     }
     boolean isFromTextQueue = type == String.class && !text.startsWith("\"");
-    var format = new Format<T>("value", type, isFromTextQueue ? null : codec);
+    var format = new ValueFormat<T>("value", type, isFromTextQueue ? null : codec);
     return Optional.ofNullable(UnsavedValue.decode(step(), text, format));
   }
 }

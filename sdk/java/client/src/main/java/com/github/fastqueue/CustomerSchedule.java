@@ -1,5 +1,7 @@
 package com.github.fastqueue;
 
+import com.github.fastqueue.internal.codec.ValueFormat;
+import com.github.fastqueue.internal.util.Fields;
 import java.time.Instant;
 import java.util.Optional;
 
@@ -24,7 +26,7 @@ public record CustomerSchedule(
     Optional<Instant> next,
     Optional<Instant> last,
     Optional<String> error) {
-  static CustomerSchedule of(Fields schedule, Format<?> payloads) {
+  static CustomerSchedule of(Fields schedule, ValueFormat<?> payloads) {
     Fields message = schedule.part("message").orElseThrow();
     return new CustomerSchedule(
         schedule.text("id"),

@@ -1,5 +1,11 @@
 package com.github.fastqueue;
 
+import com.github.fastqueue.internal.http.QueueRef;
+import com.github.fastqueue.internal.util.Checks;
+import com.github.fastqueue.internal.util.Errors;
+import com.github.fastqueue.internal.util.Fields;
+import com.github.fastqueue.internal.util.Log;
+import com.github.fastqueue.internal.worker.WorkerRun;
 import java.util.Optional;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -46,7 +52,7 @@ public final class DeployCheck implements AutoCloseable {
       throw Errors.invalid("The check is closed, so a replay could write. Create another one.");
     }
     boolean hasPassed = true;
-    for (Shift.Assignment assignment : worker.assignments) {
+    for (WorkerRun.Assignment assignment : worker.assignments) {
       hasPassed &= passes(assignment, sample);
     }
     return hasPassed;
@@ -61,7 +67,7 @@ public final class DeployCheck implements AutoCloseable {
     }
   }
 
-  private boolean passes(Shift.Assignment assignment, int size) {
+  private boolean passes(WorkerRun.Assignment assignment, int size) {
     QueueRef<?, ?> queue = assignment.queue();
     Fields details;
     try {

@@ -1,5 +1,12 @@
 package com.github.fastqueue;
 
+import com.github.fastqueue.internal.http.ApiClient;
+import com.github.fastqueue.internal.http.OutgoingMessage;
+import com.github.fastqueue.internal.http.Request;
+import com.github.fastqueue.internal.http.RetryingCall;
+import com.github.fastqueue.internal.util.Fields;
+import com.github.fastqueue.internal.util.Json;
+import com.github.fastqueue.internal.util.Log;
 import java.time.ZoneId;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -19,7 +26,7 @@ import java.util.stream.Stream;
  * all other queues, come from the calls of {@code create} since {@link FastQueue#recordCreates}.
  */
 public final class Deployment {
-  private final Api api;
+  private final ApiClient api;
   private final String app;
   private final Set<String> jobTypes = new TreeSet<>();
   private final Map<String, Map<String, Object>> schedules = new TreeMap<>();
@@ -47,7 +54,7 @@ public final class Deployment {
       ZoneId zone,
       I data,
       Consumer<SendOptions> options) {
-    Outgoing message = queue.ref.outgoing(data, options);
+    OutgoingMessage message = queue.ref.outgoing(data, options);
     schedules.put(name, Schedules.declare(name, cron, zone, queue.name(), message));
   }
 
@@ -82,7 +89,7 @@ public final class Deployment {
     Map<String, Object> request = manifest(permanentQueues().toList());
     request.put("mode", prune ? "prune" : "sync");
     request.put("app", app);
-    return Planner.deploy(request, write -> new Call(api, write).run());
+    return Planner.deploy(request, write -> new RetryingCall(api, write).run());
   }
 
   /**

@@ -1,6 +1,7 @@
 package com.github.fastqueue;
 
-import com.github.fastqueue.ErrorAccess.ErrorKind;
+import com.github.fastqueue.internal.ErrorAccess;
+import com.github.fastqueue.internal.ErrorAccess.ErrorKind;
 
 /** Lets the internal packages reach the package-private members of FastQueueException. */
 final class ErrorBridge implements ErrorAccess {

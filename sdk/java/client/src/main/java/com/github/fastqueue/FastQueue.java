@@ -1,5 +1,14 @@
 package com.github.fastqueue;
 
+import com.github.fastqueue.internal.Access;
+import com.github.fastqueue.internal.codec.ValueFormat;
+import com.github.fastqueue.internal.http.ApiClient;
+import com.github.fastqueue.internal.http.ClientSettings;
+import com.github.fastqueue.internal.http.CommittedSends;
+import com.github.fastqueue.internal.http.Request;
+import com.github.fastqueue.internal.http.SendCombiner;
+import com.github.fastqueue.internal.util.Checks;
+import com.github.fastqueue.internal.util.Clock;
 import java.lang.reflect.Type;
 import java.util.List;
 import java.util.Map;
@@ -22,9 +31,9 @@ public final class FastQueue {
     Access.Registry.register(new ErrorBridge(), new JobBridge());
   }
 
-  final Settings settings;
-  final Api api;
-  final Combiner combiner;
+  final ClientSettings settings;
+  final ApiClient api;
+  final SendCombiner combiner;
 
   /** The sets that a retried handler has found sealed, until it repeats the seal. */
   final Set<String> sealedSets = ConcurrentHashMap.newKeySet();
@@ -36,9 +45,9 @@ public final class FastQueue {
   volatile Framework framework; // or null
 
   private FastQueue(ClientOptions options) {
-    settings = new Settings(options.given, System.getenv());
-    api = new Api(settings);
-    combiner = new Combiner(api);
+    settings = new ClientSettings(options.given, System.getenv());
+    api = new ApiClient(settings);
+    combiner = new SendCombiner(api);
   }
 
   /** Creates a client from the variables FASTQUEUE_URL and FASTQUEUE_API_KEY, without a request. */
@@ -108,7 +117,8 @@ public final class FastQueue {
    * "fastqueue send". A missing result is the empty string.
    */
   public JobQueue<String, String> textQueue(String name) {
-    return new JobQueue<>(this, name, Format.text("payload"), Format.text("result"), false);
+    return new JobQueue<>(
+        this, name, ValueFormat.text("payload"), ValueFormat.text("result"), false);
   }
 
   /** Names whichever set has this name, without a request. */
@@ -201,8 +211,8 @@ public final class FastQueue {
     return new JobQueue<>(
         this,
         name,
-        new Format<>("payload", payload, codec),
-        new Format<>("result", result, codec),
+        new ValueFormat<>("payload", payload, codec),
+        new ValueFormat<>("result", result, codec),
         hasResultType);
   }
 }

@@ -1,5 +1,6 @@
 package com.github.fastqueue;
 
+import com.github.fastqueue.internal.util.Log;
 import java.lang.System.Logger.Level;
 import java.util.List;
 import java.util.concurrent.Callable;

@@ -1,5 +1,7 @@
 package com.github.fastqueue;
 
+import com.github.fastqueue.internal.util.Causes;
+
 /**
  * Throw it to make the job dead at once, even if it has attempts left. A job that holds {@linkplain
  * StepOptions#onRollback compensations} rolls back instead.

@@ -1,5 +1,15 @@
 package com.github.fastqueue;
 
+import com.github.fastqueue.internal.codec.ValueFormat;
+import com.github.fastqueue.internal.http.OutgoingMessage;
+import com.github.fastqueue.internal.run.ChildCalls;
+import com.github.fastqueue.internal.run.FollowUps;
+import com.github.fastqueue.internal.run.JobRun;
+import com.github.fastqueue.internal.run.Step;
+import com.github.fastqueue.internal.run.Waits;
+import com.github.fastqueue.internal.util.Checks;
+import com.github.fastqueue.internal.util.Fields;
+import com.github.fastqueue.internal.util.Text;
 import java.lang.reflect.Type;
 import java.time.Duration;
 import java.time.Instant;
@@ -236,7 +246,7 @@ public final class Job {
   /** Adds a follow-up job with options. */
   public <I> void send(JobQueue<I, ?> to, I data, Consumer<SendOptions> options) {
     FollowUps sends = run.currentSends();
-    Outgoing next;
+    OutgoingMessage next;
     try {
       next = to.ref.outgoing(data, options).to(to.ref);
     } catch (FastQueueException.Invalid e) {
@@ -497,9 +507,9 @@ public final class Job {
     return run.toString();
   }
 
-  private <T> Format<T> values(String name, Type type) {
+  private <T> ValueFormat<T> values(String name, Type type) {
     try {
-      return new Format<>("value", type, run.settings.codec);
+      return new ValueFormat<>("value", type, run.settings.codec);
     } catch (FastQueueException e) {
       throw run.flow().reject("\"" + name + "\" cannot begin: " + e.getMessage());
     }

@@ -1,5 +1,8 @@
 package com.github.fastqueue;
 
+import com.github.fastqueue.internal.JobAccess;
+import com.github.fastqueue.internal.http.OutgoingMessage;
+import com.github.fastqueue.internal.run.JobRun;
 import java.util.List;
 import java.util.Map;
 
@@ -82,7 +85,7 @@ final class JobBridge implements JobAccess {
   }
 
   @Override
-  public void noteFollowUp(Job job, Outgoing message) {
+  public void noteFollowUp(Job job, OutgoingMessage message) {
     JobSet.noteFollowUp(job, message);
   }
 

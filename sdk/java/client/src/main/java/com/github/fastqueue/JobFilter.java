@@ -1,5 +1,8 @@
 package com.github.fastqueue;
 
+import com.github.fastqueue.internal.http.Request;
+import com.github.fastqueue.internal.util.Checks;
+import com.github.fastqueue.internal.util.Json;
 import java.time.Instant;
 import java.util.LinkedHashMap;
 import java.util.Locale;

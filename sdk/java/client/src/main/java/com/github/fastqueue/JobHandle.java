@@ -1,5 +1,15 @@
 package com.github.fastqueue;
 
+import com.github.fastqueue.internal.codec.UnsavedValue;
+import com.github.fastqueue.internal.codec.ValueFormat;
+import com.github.fastqueue.internal.http.ApiClient;
+import com.github.fastqueue.internal.http.NodeWarnings;
+import com.github.fastqueue.internal.http.Request;
+import com.github.fastqueue.internal.util.Checks;
+import com.github.fastqueue.internal.util.Clock;
+import com.github.fastqueue.internal.util.Errors;
+import com.github.fastqueue.internal.util.Fields;
+import com.github.fastqueue.internal.util.Text;
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -20,7 +30,7 @@ public final class JobHandle<O> {
   private record Page(List<OutputChunk> chunks, long end, boolean hasJobEnded, boolean isLast) {}
 
   private final JobQueue<?, O> queue;
-  private final Api api;
+  private final ApiClient api;
   private final boolean duplicate;
   private final String key;
   private final String group;
@@ -79,7 +89,7 @@ public final class JobHandle<O> {
    */
   public O result(Duration timeout) {
     var isKept = new AtomicBoolean(true);
-    Api.Look look =
+    ApiClient.Look look =
         (wait, deadline) -> {
           Fields job = peek(Map.of(), wait, deadline);
           isKept.set(job.number("KeepSeconds") > 0);
@@ -118,7 +128,7 @@ public final class JobHandle<O> {
    */
   public Iterable<OutputChunk> output(long after, Duration timeout) {
     return () -> {
-      double deadline = Api.deadline(timeout);
+      double deadline = ApiClient.deadline(timeout);
       var start = new Page(List.of(), after, false, false);
       return Stream.iterate(
               start, Objects::nonNull, page -> page.isLast ? null : nextPage(page, deadline))
@@ -153,7 +163,7 @@ public final class JobHandle<O> {
               + "\".");
     }
     queue.client.checkNoTransaction();
-    var format = new Format<Object>("value", Object.class, queue.client.settings.codec);
+    var format = new ValueFormat<Object>("value", Object.class, queue.client.settings.codec);
     var fields =
         Map.<String, Object>of(
             "Action",
@@ -193,7 +203,7 @@ public final class JobHandle<O> {
     queue.client.checkNoTransaction();
     var options = new CancelOptions();
     given.accept(options);
-    return Api.deleted(() -> sendCancel(options), "message_not_found");
+    return ApiClient.deleted(() -> sendCancel(options), "message_not_found");
   }
 
   /**
@@ -206,7 +216,7 @@ public final class JobHandle<O> {
    */
   public boolean stop(String reason) {
     queue.client.checkNoTransaction();
-    return Api.deleted(
+    return ApiClient.deleted(
         () -> byIdOrKey("stop", byKey -> sendStop(reason, byKey, Map.of())), "message_not_found");
   }
 
@@ -218,7 +228,7 @@ public final class JobHandle<O> {
   public boolean stopBeforeCommit(String reason) {
     queue.client.checkNoTransaction();
     Map<String, Object> options = Map.of("BeforeCommit", true);
-    return Api.deleted(
+    return ApiClient.deleted(
         () -> byIdOrKey("stop", byKey -> sendStop(reason, byKey, options)), "message_not_found");
   }
 
@@ -230,7 +240,8 @@ public final class JobHandle<O> {
    */
   public boolean forceStop(String reason) {
     queue.client.checkNoTransaction();
-    return Api.deleted(() -> sendStop(reason, false, Map.of("Force", true)), "message_not_found");
+    return ApiClient.deleted(
+        () -> sendStop(reason, false, Map.of("Force", true)), "message_not_found");
   }
 
   /**
@@ -273,7 +284,7 @@ public final class JobHandle<O> {
     if (!isFirst && !page.hasJobEnded && Clock.now() >= deadline) {
       throw new FastQueueException.WaitTimeout(subject()); // the job may never pause its output
     }
-    Api.Look look =
+    ApiClient.Look look =
         (wait, until) -> {
           Fields job = peek(Map.of("OutputAfter", page.end), wait, until);
           return job.flag("OutputEnded") || !job.list("Output").isEmpty() ? job : null;

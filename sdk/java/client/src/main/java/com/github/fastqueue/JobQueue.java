@@ -1,5 +1,11 @@
 package com.github.fastqueue;
 
+import com.github.fastqueue.internal.codec.ValueFormat;
+import com.github.fastqueue.internal.http.CommittedSends;
+import com.github.fastqueue.internal.http.OutgoingMessage;
+import com.github.fastqueue.internal.http.QueueRef;
+import com.github.fastqueue.internal.util.Checks;
+import com.github.fastqueue.internal.util.Errors;
 import java.time.ZoneId;
 import java.util.Collection;
 import java.util.List;
@@ -22,7 +28,11 @@ public final class JobQueue<I, O> {
   private volatile QueueSetup created;
 
   JobQueue(
-      FastQueue client, String name, Format<I> payloads, Format<O> results, boolean hasResultType) {
+      FastQueue client,
+      String name,
+      ValueFormat<I> payloads,
+      ValueFormat<O> results,
+      boolean hasResultType) {
     this.client = client;
     this.name = Checks.name("queue", name);
     this.ref = new QueueRef<>(client.api, name, payloads, results, client.handled);
@@ -113,7 +123,7 @@ public final class JobQueue<I, O> {
       throw new IllegalStateException(
           "Only a FastQueue that is a bean of Spring sees transactions. Use send after the commit.");
     }
-    Outgoing message = ref.outgoing(data, options);
+    OutgoingMessage message = ref.outgoing(data, options);
     message.checkRanges();
     var sends = client.committedSends.computeIfAbsent(name, _ -> new CommittedSends(ref));
     sends.checkRoom();
@@ -138,7 +148,7 @@ public final class JobQueue<I, O> {
 
   /** Sends jobs with the same options. To give each one a key, use {@link #sendMessages}. */
   public List<JobHandle<O>> sendMany(Collection<? extends I> items, Consumer<SendOptions> options) {
-    List<Outgoing> messages =
+    List<OutgoingMessage> messages =
         Message.<I>all(items, options).stream()
             .map(m -> ref.outgoing(m.data(), m.options()))
             .toList();
@@ -161,7 +171,7 @@ public final class JobQueue<I, O> {
    * sends nothing, and is for an outbox.
    */
   public Map<String, Object> entry(I data, Consumer<SendOptions> options) {
-    Outgoing message = ref.outgoing(data, options);
+    OutgoingMessage message = ref.outgoing(data, options);
     message.checkRanges();
     client.settings.tracing.inject(List.of(message));
     return message.fields();

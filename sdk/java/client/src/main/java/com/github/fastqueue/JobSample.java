@@ -1,5 +1,8 @@
 package com.github.fastqueue;
 
+import com.github.fastqueue.internal.http.QueueRef;
+import com.github.fastqueue.internal.http.Request;
+import com.github.fastqueue.internal.util.Fields;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;

@@ -1,5 +1,12 @@
 package com.github.fastqueue;
 
+import com.github.fastqueue.internal.http.ApiClient;
+import com.github.fastqueue.internal.http.OutgoingMessage;
+import com.github.fastqueue.internal.http.Request;
+import com.github.fastqueue.internal.util.Checks;
+import com.github.fastqueue.internal.util.Errors;
+import com.github.fastqueue.internal.util.Fields;
+import com.github.fastqueue.internal.util.Log;
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -84,16 +91,16 @@ public final class JobSet {
 
   /** Deletes the set, which then never sends its job. Returns false if there was none. */
   public boolean delete() {
-    return Api.deleted(() -> change("DELETE", ""), "set_not_found");
+    return ApiClient.deleted(() -> change("DELETE", ""), "set_not_found");
   }
 
   /** Deletes the set and its open jobs. It needs the right manage on their queues. */
   public boolean cancel() {
-    return Api.deleted(() -> change("DELETE", "?cancel=true"), "set_not_found");
+    return ApiClient.deleted(() -> change("DELETE", "?cancel=true"), "set_not_found");
   }
 
   /** Records that the running job will send a member of a set when its handler returns. */
-  static void noteFollowUp(Job job, Outgoing message) {
+  static void noteFollowUp(Job job, OutgoingMessage message) {
     JobSet filling = FILLING.get();
     if (filling != null
         && filling.name.equals(message.option("Set"))
@@ -109,7 +116,7 @@ public final class JobSet {
   <I> JobSet create(JobQueue<I, ?> queue, Message<I> job, boolean mayExist) {
     var fields = new LinkedHashMap<String, Object>(Map.of("name", name, "queue", queue.name()));
     if (job != null) {
-      Outgoing message = queue.ref.outgoing(job.data(), job.options());
+      OutgoingMessage message = queue.ref.outgoing(job.data(), job.options());
       if (message.option("IfExists") != null) {
         throw Errors.invalid(
             "A set sends its job exactly once, so that takes no ifExists. Use ensureSet.");

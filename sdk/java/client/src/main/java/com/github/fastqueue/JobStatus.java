@@ -1,5 +1,6 @@
 package com.github.fastqueue;
 
+import com.github.fastqueue.internal.util.Fields;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,5 +1,9 @@
 package com.github.fastqueue;
 
+import com.github.fastqueue.internal.codec.ValueFormat;
+import com.github.fastqueue.internal.run.Ending;
+import com.github.fastqueue.internal.util.Checks;
+import com.github.fastqueue.internal.util.Text;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Objects;
@@ -15,7 +19,7 @@ import java.util.function.Consumer;
 public final class OutboxJob {
   private static final int MAX_REASON_BYTES = 256;
 
-  private final Format<Object> values;
+  private final ValueFormat<Object> values;
   private final String key;
   private final String group;
   private final Consumer<Map<String, Object>> insert;
@@ -28,7 +32,7 @@ public final class OutboxJob {
    */
   public OutboxJob(
       JobQueue<?, ?> queue, String key, String group, Consumer<Map<String, Object>> insert) {
-    this.values = new Format<>("value", Object.class, queue.client.settings.codec);
+    this.values = new ValueFormat<>("value", Object.class, queue.client.settings.codec);
     this.key = Checks.shortText("key", key);
     this.group = group == null ? null : Checks.shortText("group", group);
     this.insert = insert;

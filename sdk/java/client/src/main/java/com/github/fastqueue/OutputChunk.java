@@ -1,5 +1,7 @@
 package com.github.fastqueue;
 
+import com.github.fastqueue.internal.util.Fields;
+
 /**
  * A part of a job's live output.
  *

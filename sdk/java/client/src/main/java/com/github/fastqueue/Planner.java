@@ -1,5 +1,9 @@
 package com.github.fastqueue;
 
+import com.github.fastqueue.internal.http.ApiClient;
+import com.github.fastqueue.internal.http.Request;
+import com.github.fastqueue.internal.util.Fields;
+import com.github.fastqueue.internal.util.Log;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
@@ -9,7 +13,7 @@ final class Planner {
   private Planner() {}
 
   /** Logs the node's notes, and returns the changes that it has made. */
-  static List<String> deploy(Api api, Map<String, Object> body) {
+  static List<String> deploy(ApiClient api, Map<String, Object> body) {
     return deploy(body, api::call);
   }
 

@@ -2,6 +2,7 @@
 
 package com.github.fastqueue;
 
+import com.github.fastqueue.internal.util.Checks;
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;

@@ -1,5 +1,8 @@
 package com.github.fastqueue;
 
+import com.github.fastqueue.internal.http.ApiClient;
+import com.github.fastqueue.internal.http.Request;
+import com.github.fastqueue.internal.util.Log;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -10,11 +13,11 @@ final class QueueSetup {
   /** An application can go on to create a queue for each tenant or request. */
   private static final int MAX_DECLARED = 10_000;
 
-  private final Api api;
+  private final ApiClient api;
   private final String name;
   private final Map<String, Object> fields;
 
-  QueueSetup(Api api, String name, Consumer<QueueSettings> given) {
+  QueueSetup(ApiClient api, String name, Consumer<QueueSettings> given) {
     var settings = new QueueSettings();
     given.accept(settings);
     this.api = api;

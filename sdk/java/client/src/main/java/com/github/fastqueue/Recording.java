@@ -1,5 +1,11 @@
 package com.github.fastqueue;
 
+import com.github.fastqueue.internal.http.ApiClient;
+import com.github.fastqueue.internal.http.FakeResponses;
+import com.github.fastqueue.internal.http.Request;
+import com.github.fastqueue.internal.util.Errors;
+import com.github.fastqueue.internal.util.Fields;
+import com.github.fastqueue.internal.util.Json;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 
@@ -17,7 +23,7 @@ public final class Recording implements AutoCloseable {
    */
   public record Signal(String job, String name, Object value) {}
 
-  private final Api api;
+  private final ApiClient api;
   private final List<Request> requests = new CopyOnWriteArrayList<>();
 
   /** Begins to record the calls of all threads that use the client or its queues. */

@@ -1,5 +1,22 @@
 package com.github.fastqueue;
 
+import com.github.fastqueue.internal.codec.ValueFormat;
+import com.github.fastqueue.internal.http.OutgoingMessage;
+import com.github.fastqueue.internal.run.Cancellation;
+import com.github.fastqueue.internal.run.DeliveryInfo;
+import com.github.fastqueue.internal.run.Ending;
+import com.github.fastqueue.internal.run.FailureReason;
+import com.github.fastqueue.internal.run.Flow;
+import com.github.fastqueue.internal.run.JobHost;
+import com.github.fastqueue.internal.run.JobRun;
+import com.github.fastqueue.internal.run.ReplayGuard;
+import com.github.fastqueue.internal.run.RollbackOptions;
+import com.github.fastqueue.internal.run.WaitRecords;
+import com.github.fastqueue.internal.util.Errors;
+import com.github.fastqueue.internal.util.Fields;
+import com.github.fastqueue.internal.util.Json;
+import com.github.fastqueue.internal.util.Threads;
+import com.github.fastqueue.internal.worker.WorkerRun;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -13,18 +30,18 @@ import java.util.concurrent.TimeoutException;
 import java.util.stream.Collectors;
 
 /** Runs a handler over the records of an open job, and lets no step begin. */
-final class Replay implements Host {
+final class Replay implements JobHost {
   private static final int MAX_SECONDS = 60;
   private static final String KEEP_OLD_CODE =
       "Keep the old path for such jobs with job.has, or give the new code another queue.";
 
-  private final Shift.Assignment assignment;
+  private final WorkerRun.Assignment assignment;
   private final Fields queue;
   private final Fields peeked;
   private final Fields present; // the wait in which the job is, or null
   private volatile String newStep;
 
-  private Replay(Shift.Assignment assignment, Fields queue, Fields peeked) {
+  private Replay(WorkerRun.Assignment assignment, Fields queue, Fields peeked) {
     this.assignment = assignment;
     this.queue = queue;
     this.peeked = peeked;
@@ -37,7 +54,7 @@ final class Replay implements Host {
    * <p>job.has sees the present wait only in the job's next run. Code that skips the wait then is
    * as correct as code that skips a new step, so the job passes with either answer.
    */
-  static Optional<String> problem(Shift.Assignment assignment, Fields queue, Fields peeked)
+  static Optional<String> problem(WorkerRun.Assignment assignment, Fields queue, Fields peeked)
       throws TimeoutException {
     if (assignment.handling() == null) {
       return Optional.of("has begun a workflow, which a batch cannot continue. " + KEEP_OLD_CODE);
@@ -86,7 +103,7 @@ final class Replay implements Host {
 
   @Override
   public Flow.End save(
-      JobRun job, Map<String, Object> step, List<Outgoing> sends, boolean isUnexpected) {
+      JobRun job, Map<String, Object> step, List<OutgoingMessage> sends, boolean isUnexpected) {
     return Flow.End.STOPPED;
   }
 
@@ -135,7 +152,7 @@ final class Replay implements Host {
     try {
       ending = assignment.handling().attempt(job);
     } catch (Throwable error) {
-      String reason = Reason.describe(error).lines().findFirst().orElse("");
+      String reason = FailureReason.describe(error).lines().findFirst().orElse("");
       return start + ", but the replay fails with " + reason;
     }
     if (present == null) {
@@ -192,8 +209,8 @@ final class Replay implements Host {
       return saved == null && given.onRollback == null;
     }
     try {
-      Outgoing next = given.onRollback.get();
-      Format<?> payloads = next.queue.payloads;
+      OutgoingMessage next = given.onRollback.get();
+      ValueFormat<?> payloads = next.queue.payloads;
       String body = saved.optional("Value").orElse(next.body); // a commit drops the payload
       return next.queue.name().equals(saved.text("Queue"))
           && (Objects.equals(Json.untyped(body), Json.untyped(next.body))
@@ -224,6 +241,6 @@ final class Replay implements Host {
     Map<String, Object> message = new HashMap<>(peeked.toMap());
     message.put("Steps", records);
     message.put("SystemAttributes", system);
-    return new JobRun(assignment.queue(), Fields.of(message), this, Delivery.SIMULATED);
+    return new JobRun(assignment.queue(), Fields.of(message), this, DeliveryInfo.SIMULATED);
   }
 }

@@ -1,5 +1,6 @@
 package com.github.fastqueue;
 
+import com.github.fastqueue.internal.util.Checks;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.stream.Stream;

@@ -1,5 +1,11 @@
 package com.github.fastqueue;
 
+import com.github.fastqueue.internal.http.ApiClient;
+import com.github.fastqueue.internal.http.OutgoingMessage;
+import com.github.fastqueue.internal.http.Request;
+import com.github.fastqueue.internal.http.RetryingCall;
+import com.github.fastqueue.internal.util.Checks;
+import com.github.fastqueue.internal.util.Errors;
 import java.time.ZoneId;
 import java.time.ZoneOffset;
 import java.util.LinkedHashMap;
@@ -12,7 +18,7 @@ final class Schedules {
   private Schedules() {}
 
   static Map<String, Object> declare(
-      String name, String cron, ZoneId zone, String queue, Outgoing message) {
+      String name, String cron, ZoneId zone, String queue, OutgoingMessage message) {
     var fields = new LinkedHashMap<String, Object>();
     fields.put("name", Checks.name("schedule", name));
     fields.put("queue", queue);
@@ -20,11 +26,12 @@ final class Schedules {
     return fields;
   }
 
-  static List<String> put(Api api, List<Map<String, Object>> schedules) {
+  static List<String> put(ApiClient api, List<Map<String, Object>> schedules) {
     return Planner.deploy(api, Map.of("mode", "sync", "schedules", schedules));
   }
 
-  static void putFor(JobQueue<?, ?> queue, String id, String cron, ZoneId zone, Outgoing message) {
+  static void putFor(
+      JobQueue<?, ?> queue, String id, String cron, ZoneId zone, OutgoingMessage message) {
     Map<String, Object> body = plan(cron, zone, message);
     body.put("id", Checks.shortText("ID", id));
     queue.client.checkNoTransaction();
@@ -34,9 +41,10 @@ final class Schedules {
   static boolean deleteFor(JobQueue<?, ?> queue, String id) {
     String path = path(queue) + "?" + condition("id", id);
     queue.client.checkNoTransaction();
-    Api api = queue.client.api;
+    ApiClient api = queue.client.api;
     var call =
-        new Call(api, new Request("DELETE", path, null, Request.Effect.REPEATABLE, "existed"));
+        new RetryingCall(
+            api, new Request("DELETE", path, null, Request.Effect.REPEATABLE, "existed"));
     // An attempt whose response was lost may have deleted the schedule.
     return api.call(call).flag("existed") || call.isInDoubt;
   }
@@ -57,7 +65,7 @@ final class Schedules {
     return "/v1/queues/" + queue.name() + "/schedules";
   }
 
-  private static Map<String, Object> plan(String cron, ZoneId zone, Outgoing message) {
+  private static Map<String, Object> plan(String cron, ZoneId zone, OutgoingMessage message) {
     if (zone == null) {
       throw Errors.invalid("A schedule needs a time zone, such as ZoneId.of(\"Europe/Berlin\").");
     }

@@ -1,5 +1,12 @@
 package com.github.fastqueue;
 
+import com.github.fastqueue.internal.codec.UnsavedValue;
+import com.github.fastqueue.internal.http.ApiClient;
+import com.github.fastqueue.internal.http.Request;
+import com.github.fastqueue.internal.util.Checks;
+import com.github.fastqueue.internal.util.Fields;
+import com.github.fastqueue.internal.util.Json;
+import com.github.fastqueue.internal.util.Log;
 import java.util.Collections;
 import java.util.EnumMap;
 import java.util.LinkedHashMap;
@@ -17,11 +24,11 @@ final class Search {
 
   private Search() {}
 
-  static Stream<FoundJob<Object>> jobs(Api api, Consumer<JobFilter> filter) {
+  static Stream<FoundJob<Object>> jobs(ApiClient api, Consumer<JobFilter> filter) {
     return matches(api, JobFilter.query(filter)).map(Search::untyped);
   }
 
-  static JobCounts count(Api api, Consumer<JobFilter> filter) {
+  static JobCounts count(ApiClient api, Consumer<JobFilter> filter) {
     var queues = new TreeMap<String, Map<JobStatus.State, Long>>();
     long total = 0;
     List<Fields> pages =
@@ -41,7 +48,7 @@ final class Search {
     return new JobCounts(Collections.unmodifiableMap(queues), total, hasMore);
   }
 
-  static List<FoundJob<Object>> find(Api api, String key, String group) {
+  static List<FoundJob<Object>> find(ApiClient api, String key, String group) {
     var jobs = new LinkedHashMap<String, FoundJob<Object>>();
     Consumer<Fields> add =
         job -> jobs.put(job.text("Queue") + " " + job.text("MessageId"), untyped(job));
@@ -57,25 +64,25 @@ final class Search {
     return List.copyOf(jobs.values());
   }
 
-  static <O> Stream<FoundJob<O>> members(Api api, String set, JobQueue<?, O> queue) {
+  static <O> Stream<FoundJob<O>> members(ApiClient api, String set, JobQueue<?, O> queue) {
     Function<String, O> result = text -> UnsavedValue.decode("A result", text, queue.ref.results);
     return ended(api, f -> f.set(set).queue(queue.name()))
         .map(job -> found(job, queue.ref.payloads::untyped, result));
   }
 
-  static Stream<FoundJob<Object>> members(Api api, String set) {
+  static Stream<FoundJob<Object>> members(ApiClient api, String set) {
     return ended(api, f -> f.set(set)).map(Search::untyped);
   }
 
   /** Leaves out dead letters, which their set has counted as dead, whatever happens later. */
-  private static Stream<Fields> ended(Api api, Consumer<JobFilter> members) {
+  private static Stream<Fields> ended(ApiClient api, Consumer<JobFilter> members) {
     return Stream.concat(
             matches(api, JobFilter.query(members.andThen(JobFilter::finished))),
             matches(api, JobFilter.query(members.andThen(f -> f.state(JobStatus.State.DEAD)))))
         .filter(job -> job.optional("DeadLetterQueueSource").isEmpty());
   }
 
-  private static Stream<Fields> matches(Api api, String query) {
+  private static Stream<Fields> matches(ApiClient api, String query) {
     return api.items("/v1/jobs?" + query, "jobs");
   }
 

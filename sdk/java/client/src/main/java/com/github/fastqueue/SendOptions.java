@@ -1,5 +1,7 @@
 package com.github.fastqueue;
 
+import com.github.fastqueue.internal.util.Checks;
+import com.github.fastqueue.internal.util.Errors;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Locale;

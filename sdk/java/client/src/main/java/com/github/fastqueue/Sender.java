@@ -1,5 +1,9 @@
 package com.github.fastqueue;
 
+import com.github.fastqueue.internal.http.OutgoingMessage;
+import com.github.fastqueue.internal.http.SendRequest;
+import com.github.fastqueue.internal.util.Errors;
+import com.github.fastqueue.internal.util.Fields;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -19,7 +23,7 @@ final class Sender<O> {
     this.client = queue.client;
   }
 
-  JobHandle<O> one(Outgoing message) {
+  JobHandle<O> one(OutgoingMessage message) {
     client.checkNoTransaction();
     return client.settings.tracing.send(
         queue.name(),
@@ -33,7 +37,7 @@ final class Sender<O> {
         });
   }
 
-  List<JobHandle<O>> many(List<Outgoing> messages) {
+  List<JobHandle<O>> many(List<OutgoingMessage> messages) {
     client.checkNoTransaction();
     return client.settings.tracing.send(
         queue.name(),
@@ -55,13 +59,13 @@ final class Sender<O> {
         });
   }
 
-  private void sendNext(List<Outgoing> messages, int start) {
+  private void sendNext(List<OutgoingMessage> messages, int start) {
     int end = start + 1;
     for (long bytes = messages.get(start).size();
         end < messages.size() && end - start < MAX_BATCH;
         end++) {
       bytes += messages.get(end).size();
-      if (bytes > Outgoing.MAX_BYTES) {
+      if (bytes > OutgoingMessage.MAX_BYTES) {
         break;
       }
     }
@@ -75,7 +79,7 @@ final class Sender<O> {
     }
   }
 
-  private void send(List<Outgoing> batch, int start) {
+  private void send(List<OutgoingMessage> batch, int start) {
     List<SendRequest.Result> results = new SendRequest(client.api, queue.ref.path(), batch).run();
     // For compatibility, sendMany reports doubt only for a batch that has stored nothing.
     boolean hasSuccess = results.stream().anyMatch(SendRequest.Result::isSuccess);
@@ -84,7 +88,7 @@ final class Sender<O> {
     }
   }
 
-  private void record(int position, Outgoing message, SendRequest.Result result) {
+  private void record(int position, OutgoingMessage message, SendRequest.Result result) {
     Fields one = result.fields();
     if (result.isSuccess()) {
       stored.put(position, handle(message, one.text("MessageId"), one.has("Duplicate")));
@@ -97,7 +101,7 @@ final class Sender<O> {
     }
   }
 
-  private JobHandle<O> handle(Outgoing message, String id, boolean isDuplicate) {
+  private JobHandle<O> handle(OutgoingMessage message, String id, boolean isDuplicate) {
     return new JobHandle<>(
         queue,
         id,

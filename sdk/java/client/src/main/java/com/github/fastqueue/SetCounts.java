@@ -1,5 +1,7 @@
 package com.github.fastqueue;
 
+import com.github.fastqueue.internal.util.Fields;
+
 /**
  * How the jobs of a set have ended.
  *

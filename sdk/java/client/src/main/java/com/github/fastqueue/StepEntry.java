@@ -1,5 +1,7 @@
 package com.github.fastqueue;
 
+import com.github.fastqueue.internal.util.Fields;
+import com.github.fastqueue.internal.util.Json;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;

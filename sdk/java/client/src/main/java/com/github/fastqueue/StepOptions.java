@@ -1,5 +1,7 @@
 package com.github.fastqueue;
 
+import com.github.fastqueue.internal.run.RollbackOptions;
+import com.github.fastqueue.internal.run.Step;
 import java.time.Duration;
 import java.util.function.Consumer;
 

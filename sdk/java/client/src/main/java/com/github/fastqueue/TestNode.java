@@ -1,5 +1,15 @@
 package com.github.fastqueue;
 
+import com.github.fastqueue.internal.http.ApiClient;
+import com.github.fastqueue.internal.http.Request;
+import com.github.fastqueue.internal.util.Checks;
+import com.github.fastqueue.internal.util.Clock;
+import com.github.fastqueue.internal.util.Errors;
+import com.github.fastqueue.internal.util.Fields;
+import com.github.fastqueue.internal.util.Log;
+import com.github.fastqueue.internal.worker.IsolationGate;
+import com.github.fastqueue.internal.worker.QueueSlots;
+import com.github.fastqueue.internal.worker.StopSignals;
 import java.io.File;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -70,7 +80,7 @@ public final class TestNode implements AutoCloseable {
               + program
               + "\". Put the program of a release in the PATH, or name it in the system property fastqueue.program.");
     }
-    removeHook = Signals.onShutdown(this::close);
+    removeHook = StopSignals.onShutdown(this::close);
   }
 
   /**
@@ -162,7 +172,7 @@ public final class TestNode implements AutoCloseable {
 
   /** Deletes all schedules, sets and queues. That ends their workers. */
   public void reset() {
-    Api api = api(apiKey);
+    ApiClient api = api(apiKey);
     for (String kind : List.of("schedules", "sets", "queues")) {
       String query = kind.equals("queues") ? "?details=true&temporary=true" : "";
       List<Fields> items;
@@ -186,7 +196,7 @@ public final class TestNode implements AutoCloseable {
   }
 
   private boolean awaitKey() throws InterruptedException {
-    Api api = api("none");
+    ApiClient api = api("none");
     for (double deadline = Clock.now() + START_SECONDS;
         process.isAlive() && Clock.now() < deadline; ) {
       try {
@@ -202,9 +212,9 @@ public final class TestNode implements AutoCloseable {
 
   /** Returns the queues of this node for which a worker of this JVM runs. */
   private List<String> workedQueues() {
-    synchronized (Gate.GATE) {
-      return Gate.GATE.members.stream()
-          .filter(Slots::wantsJobs)
+    synchronized (IsolationGate.GATE) {
+      return IsolationGate.GATE.members.stream()
+          .filter(QueueSlots::wantsJobs)
           .filter(slots -> slots.queue.api.settings.addresses.contains(url))
           .map(slots -> slots.queue.name())
           .distinct()
@@ -212,7 +222,7 @@ public final class TestNode implements AutoCloseable {
     }
   }
 
-  private Api api(String key) {
+  private ApiClient api(String key) {
     return FastQueue.create(o -> o.url(url).apiKey(key)).api;
   }
 

@@ -1,5 +1,17 @@
 package com.github.fastqueue;
 
+import com.github.fastqueue.internal.codec.UnsavedValue;
+import com.github.fastqueue.internal.codec.ValueFormat;
+import com.github.fastqueue.internal.http.OutgoingMessage;
+import com.github.fastqueue.internal.run.BatchHandlerRunner;
+import com.github.fastqueue.internal.run.DeliveryInfo;
+import com.github.fastqueue.internal.run.Ending;
+import com.github.fastqueue.internal.run.HandlerRunner;
+import com.github.fastqueue.internal.run.JobRun;
+import com.github.fastqueue.internal.util.Causes;
+import com.github.fastqueue.internal.util.Checks;
+import com.github.fastqueue.internal.util.Errors;
+import com.github.fastqueue.internal.util.Fields;
 import java.time.Instant;
 import java.time.OffsetDateTime;
 import java.util.ArrayList;
@@ -29,7 +41,7 @@ public final class TestRun<I, O> {
    * @param fields its options, with the names of the API
    */
   public record Sent(String queue, Object data, Map<String, Object> fields) {
-    static Sent of(Outgoing message) {
+    static Sent of(OutgoingMessage message) {
       return new Sent(
           message.queue.name(), message.queue.payloads.decode(message.body), message.fields());
     }
@@ -160,7 +172,7 @@ public final class TestRun<I, O> {
    * @param ends the value of the step, or the result of each child. An exception is a failure
    */
   public TestRun<I, O> compensates(String step, String reason, boolean isCall, List<?> ends) {
-    var format = new Format<Object>("value", Object.class, queue.client.settings.codec);
+    var format = new ValueFormat<Object>("value", Object.class, queue.client.settings.codec);
     List<String> texts =
         ends.stream().map(end -> end instanceof Throwable ? null : format.encode(end)).toList();
     compensates =
@@ -213,9 +225,9 @@ public final class TestRun<I, O> {
 
   /** Runs the handler in this thread. */
   public Result<O> run(I data) {
-    var handling = new Handling<>(queue.ref, handler, middleware, List.of());
-    var host = new Rehearsal(isLast ? 1 : 0, queue.client.settings.codec, signals, children);
-    Outgoing sent = queue.ref.outgoing(data, options);
+    var handling = new HandlerRunner<>(queue.ref, handler, middleware, List.of());
+    var host = new FakeCluster(isLast ? 1 : 0, queue.client.settings.codec, signals, children);
+    OutgoingMessage sent = queue.ref.outgoing(data, options);
     host.stopAt(stopAt, stopReason, stopsAtStep);
     int restarts = 0;
     for (int attempt = failures.size() + 1; ; attempt = 1) {
@@ -237,7 +249,9 @@ public final class TestRun<I, O> {
           }
           if (host.restart(job.usedFlow().called)) {
             restarts++;
-            sent = new Outgoing(request.part("Restart").orElseThrow().text("MessageBody"), options);
+            sent =
+                new OutgoingMessage(
+                    request.part("Restart").orElseThrow().text("MessageBody"), options);
           }
         } else if (ending.waitName() != null) {
           host.endWait(request, job.usedFlow());
@@ -257,18 +271,18 @@ public final class TestRun<I, O> {
     var jobs = new ArrayList<JobRun>();
     for (I payload : data) {
       var run = of(queue, null).id(new UUID(0, jobs.size() + 1L).toString());
-      var host = new Rehearsal(0, queue.client.settings.codec, List.of(), Map.of());
+      var host = new FakeCluster(0, queue.client.settings.codec, List.of(), Map.of());
       Fields message = run.message(queue.ref.outgoing(payload, run.options), 1, 0, host);
       jobs.add(run.job(message, host));
     }
     var errors = new HashMap<JobRun, Throwable>();
-    var done = new BatchHandling<>(queue.ref, handler, data.size(), 0).attempt(jobs, errors);
+    var done = new BatchHandlerRunner<>(queue.ref, handler, data.size(), 0).attempt(jobs, errors);
     return jobs.stream().map(job -> outcome(queue, job, done.get(job), errors.get(job))).toList();
   }
 
   private static <O> Result<O> outcome(
       JobQueue<?, O> queue, JobRun job, Ending end, Throwable error) {
-    var host = (Rehearsal) job.host;
+    var host = (FakeCluster) job.host;
     if (error != null) {
       return host.failed(job, error);
     }
@@ -277,11 +291,11 @@ public final class TestRun<I, O> {
     return host.result(result, null, job.followUps.list());
   }
 
-  private JobRun job(Fields message, Rehearsal host) {
-    return new JobRun(queue.ref, message, host, Delivery.SIMULATED);
+  private JobRun job(Fields message, FakeCluster host) {
+    return new JobRun(queue.ref, message, host, DeliveryInfo.SIMULATED);
   }
 
-  private Fields message(Outgoing sent, int attempt, int restarts, Rehearsal host) {
+  private Fields message(OutgoingMessage sent, int attempt, int restarts, FakeCluster host) {
     var system =
         new HashMap<String, Object>(
             Map.of(

@@ -1,5 +1,9 @@
 package com.github.fastqueue;
 
+import com.github.fastqueue.internal.util.Checks;
+import com.github.fastqueue.internal.util.Clock;
+import com.github.fastqueue.internal.util.Errors;
+import com.github.fastqueue.internal.worker.WorkSettings;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.concurrent.ThreadFactory;

@@ -1,5 +1,13 @@
 package com.github.fastqueue;
 
+import com.github.fastqueue.internal.http.QueueRef;
+import com.github.fastqueue.internal.run.BatchHandlerRunner;
+import com.github.fastqueue.internal.run.HandlerRunner;
+import com.github.fastqueue.internal.util.Checks;
+import com.github.fastqueue.internal.util.Errors;
+import com.github.fastqueue.internal.worker.StopSignals;
+import com.github.fastqueue.internal.worker.WorkSettings;
+import com.github.fastqueue.internal.worker.WorkerRun;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -17,9 +25,9 @@ import java.util.function.Consumer;
  * <p>Set it up in one thread, and then call {@link #run} or {@link #start}. A worker runs once.
  */
 public final class Worker implements AutoCloseable {
-  final List<Shift.Assignment> assignments = new ArrayList<>();
+  final List<WorkerRun.Assignment> assignments = new ArrayList<>();
   private final List<Middleware> middleware = new ArrayList<>();
-  private final Shift shift = new Shift();
+  private final WorkerRun workerRun = new WorkerRun();
   private int concurrency;
   private boolean inOrder;
   private boolean untilEmpty;
@@ -77,8 +85,8 @@ public final class Worker implements AutoCloseable {
     if (given.byGroup) {
       throw Errors.invalid("byGroup is an option of batches. Remove it, or give a batch size.");
     }
-    var handling = new Handling<>(queue.ref, handler, middleware, given.middleware);
-    assignments.add(new Shift.Assignment(queue.ref, handling, null, given));
+    var handling = new HandlerRunner<>(queue.ref, handler, middleware, given.middleware);
+    assignments.add(new WorkerRun.Assignment(queue.ref, handling, null, given));
     return this;
   }
 
@@ -100,14 +108,14 @@ public final class Worker implements AutoCloseable {
     Checks.range("The batch size", size, 1, 1000);
     Checks.range("With this batch size, concurrency", given.concurrency, 1, 100_000 / size - 1);
     Checks.range("The batch wait in seconds", Checks.wholeSeconds("The batch wait", wait), 0, 60);
-    var batch = new BatchHandling<>(queue.ref, handler, size, Checks.seconds("wait", wait));
-    assignments.add(new Shift.Assignment(queue.ref, null, batch, given));
+    var batch = new BatchHandlerRunner<>(queue.ref, handler, size, Checks.seconds("wait", wait));
+    assignments.add(new WorkerRun.Assignment(queue.ref, null, batch, given));
     return this;
   }
 
   private WorkSettings prepare(JobQueue<?, ?> queue, Consumer<WorkOptions> options) {
     checkNew();
-    for (Shift.Assignment other : assignments) {
+    for (WorkerRun.Assignment other : assignments) {
       QueueRef<?, ?> known = other.queue();
       if (known.name().equals(queue.name())
           && known.api.settings.addresses.equals(queue.client.settings.addresses)) {
@@ -144,10 +152,11 @@ public final class Worker implements AutoCloseable {
       return;
     }
     boolean isMain = Thread.currentThread().getName().equals("main");
-    Runnable restore = isMain ? Signals.takeOver(shift::stop) : Signals.onShutdown(this::close);
+    Runnable restore =
+        isMain ? StopSignals.takeOver(workerRun::stop) : StopSignals.onShutdown(this::close);
     try {
       begin();
-      await(shift.ended);
+      await(workerRun.ended);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     } finally {
@@ -167,9 +176,9 @@ public final class Worker implements AutoCloseable {
       return this;
     }
     begin();
-    shift.expectConfirmation();
+    workerRun.expectConfirmation();
     try {
-      await(shift.confirmed);
+      await(workerRun.confirmed);
       checkQueues();
     } catch (InterruptedException e) {
       throw Errors.interrupted(e);
@@ -179,7 +188,7 @@ public final class Worker implements AutoCloseable {
 
   /** Begins a graceful stop, and returns at once. Any thread or job can call it. */
   public void stop() {
-    shift.stop(false);
+    workerRun.stop(false);
   }
 
   /**
@@ -191,7 +200,7 @@ public final class Worker implements AutoCloseable {
     stop();
     if (hasStarted) {
       try {
-        shift.ended.join();
+        workerRun.ended.join();
       } catch (CompletionException ignored) {
         // The caller can get the error from ended().
       }
@@ -200,17 +209,17 @@ public final class Worker implements AutoCloseable {
 
   /** Returns a future that completes when the worker has ended, also with its error. */
   public CompletableFuture<Void> ended() {
-    return shift.ended.copy();
+    return workerRun.ended.copy();
   }
 
   /** Reports whether the worker has started, and has not ended. */
   public boolean isRunning() {
-    return hasStarted && !shift.ended.isDone();
+    return hasStarted && !workerRun.ended.isDone();
   }
 
   /** Reports whether the worker has its connections at this moment. */
   public boolean isConnected() {
-    return isRunning() && shift.isConnected();
+    return isRunning() && workerRun.isConnected();
   }
 
   private void begin() {
@@ -222,7 +231,7 @@ public final class Worker implements AutoCloseable {
       throw Errors.invalid(
           "inOrder needs concurrency, because each queue has its own slots without it.");
     }
-    for (Shift.Assignment one : assignments) {
+    for (WorkerRun.Assignment one : assignments) {
       if (one.batch() != null) {
         if (!middleware.isEmpty() || !one.options().middleware.isEmpty()) {
           throw Errors.invalid("Middleware wraps one job, so batches need a worker without it.");
@@ -230,14 +239,14 @@ public final class Worker implements AutoCloseable {
         one.batch().checkQueue(one.options().byGroup);
       }
     }
-    Signals.watchShutdown();
-    shift.start(assignments, concurrency, !inOrder, untilEmpty);
+    StopSignals.watchShutdown();
+    workerRun.start(assignments, concurrency, !inOrder, untilEmpty);
     hasStarted = true;
   }
 
   /** The stream confirms only the rights, and can reject a queue at any later time. */
   private void checkQueues() throws InterruptedException {
-    for (Shift.Assignment one : assignments) {
+    for (WorkerRun.Assignment one : assignments) {
       QueueRef<?, ?> queue = one.queue();
       if (queue.api.readyForWorker.remove(queue.name())) {
         continue;
@@ -252,8 +261,8 @@ public final class Worker implements AutoCloseable {
           throw new InterruptedException();
         }
         if (!Errors.isTemporary(e)) { // a connected worker outlasts an outage
-          shift.fail(e);
-          await(shift.ended);
+          workerRun.fail(e);
+          await(workerRun.ended);
         }
       }
     }

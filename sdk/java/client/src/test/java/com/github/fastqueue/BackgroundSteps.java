@@ -2,6 +2,7 @@ package com.github.fastqueue;
 
 import static com.github.fastqueue.Support.until;
 
+import com.github.fastqueue.internal.util.Threads;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicBoolean;
 

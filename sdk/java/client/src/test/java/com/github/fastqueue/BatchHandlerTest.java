@@ -10,6 +10,10 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.github.fastqueue.FastQueueException.Invalid;
 import com.github.fastqueue.JobStatus.State;
+import com.github.fastqueue.internal.http.Request;
+import com.github.fastqueue.internal.http.RetryingCall;
+import com.github.fastqueue.internal.util.Fields;
+import com.github.fastqueue.internal.worker.IsolationGate;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
@@ -65,8 +69,8 @@ class BatchHandlerTest {
   }
 
   private static int held() {
-    synchronized (Gate.GATE) {
-      return Gate.GATE.members.stream().mapToInt(slots -> slots.held).sum();
+    synchronized (IsolationGate.GATE) {
+      return IsolationGate.GATE.members.stream().mapToInt(slots -> slots.held).sum();
     }
   }
 
@@ -264,14 +268,14 @@ class BatchHandlerTest {
     var sent = send(3, 2);
     var receive =
         Map.of("Action", "ReceiveMessage", "MaxNumberOfMessages", 3, "VisibilityTimeout", 1);
-    new Call(
+    new RetryingCall(
             client.api,
             new Request("POST", queue.ref.path(), receive, Request.Effect.REPEATABLE, "Messages"))
         .run();
     BatchHandler<Integer> handler =
         (data, jobs) -> {
-          synchronized (Gate.GATE) {
-            return List.of(jobs.get(0).run.message.has("Alone") ? Gate.GATE.running : 0);
+          synchronized (IsolationGate.GATE) {
+            return List.of(jobs.get(0).run.message.has("Alone") ? IsolationGate.GATE.running : 0);
           }
         };
     try (var worker = start(100, MINUTE, handler, o -> {})) {

@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.github.fastqueue.FastQueueException.Invalid;
+import com.github.fastqueue.internal.util.Fields;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;

@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.github.fastqueue.internal.util.Fields;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;

@@ -2,6 +2,10 @@ package com.github.fastqueue;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import com.github.fastqueue.internal.util.Clock;
+import com.github.fastqueue.internal.util.Fields;
+import com.github.fastqueue.internal.util.Json;
+import com.github.fastqueue.internal.util.Threads;
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.lang.reflect.Method;

@@ -2,6 +2,8 @@ package com.github.fastqueue;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import com.github.fastqueue.internal.util.Fields;
+import com.github.fastqueue.internal.util.Threads;
 import java.io.IOException;
 import java.net.UnixDomainSocketAddress;
 import java.nio.channels.Channels;

@@ -2,6 +2,11 @@ package com.github.fastqueue;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import com.github.fastqueue.internal.util.Fields;
+import com.github.fastqueue.internal.util.Json;
+import com.github.fastqueue.internal.util.Log;
+import com.github.fastqueue.internal.util.Threads;
+import com.github.fastqueue.internal.worker.SharedSlots;
 import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonParser;
@@ -59,7 +64,7 @@ final class ContractWorker {
       worker.inOrder();
     }
     if (flags.contains("long-turns")) {
-      Share.soon *= 40;
+      SharedSlots.soon *= 40;
     }
     if (flags.contains("until-empty")) {
       worker.untilEmpty();

@@ -11,6 +11,7 @@ import com.github.fastqueue.FastQueueException.Conflict;
 import com.github.fastqueue.FastQueueException.Invalid;
 import com.github.fastqueue.FastQueueException.NotFound;
 import com.github.fastqueue.Support.Image;
+import com.github.fastqueue.internal.http.Request;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.LocalTime;

@@ -7,6 +7,9 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.github.fastqueue.internal.http.Request;
+import com.github.fastqueue.internal.util.Fields;
+import com.github.fastqueue.internal.util.Threads;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;

@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.github.fastqueue.JobStatus.State;
 import com.github.fastqueue.SendOptions.IfExists;
+import com.github.fastqueue.internal.run.Cancellation;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;

@@ -3,6 +3,8 @@ package com.github.fastqueue;
 import static com.github.fastqueue.Support.assertContains;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import com.github.fastqueue.internal.util.Fields;
+import com.github.fastqueue.internal.util.Log;
 import java.time.Duration;
 import java.util.List;
 import java.util.logging.Logger;

@@ -4,6 +4,8 @@ import static com.github.fastqueue.Support.deathOf;
 import static com.github.fastqueue.Support.until;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import com.github.fastqueue.internal.util.Fields;
+import com.github.fastqueue.internal.worker.IsolationGate;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
@@ -52,8 +54,8 @@ class PauseTest {
   }
 
   private static boolean hasPrefetched() {
-    synchronized (Gate.GATE) {
-      return Gate.GATE.members.stream().anyMatch(slots -> slots.ownRoom().free() < 0);
+    synchronized (IsolationGate.GATE) {
+      return IsolationGate.GATE.members.stream().anyMatch(slots -> slots.ownRoom().free() < 0);
     }
   }
 

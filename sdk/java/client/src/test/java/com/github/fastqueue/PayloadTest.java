@@ -9,6 +9,7 @@ import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import com.github.fastqueue.FastQueueException.Invalid;
+import com.github.fastqueue.internal.util.Json;
 import java.lang.reflect.Type;
 import java.math.BigDecimal;
 import java.time.Duration;

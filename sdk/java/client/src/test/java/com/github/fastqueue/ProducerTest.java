@@ -16,6 +16,8 @@ import com.github.fastqueue.FastQueueException.JobFailed;
 import com.github.fastqueue.FastQueueException.QueueFull;
 import com.github.fastqueue.FastQueueException.WaitTimeout;
 import com.github.fastqueue.JobStatus.State;
+import com.github.fastqueue.internal.http.Request;
+import com.github.fastqueue.internal.util.Fields;
 import java.time.Duration;
 import java.time.ZoneId;
 import java.time.ZoneOffset;

@@ -7,6 +7,8 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.github.fastqueue.internal.stream.RawFrame;
+import com.github.fastqueue.internal.util.Threads;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;

@@ -11,6 +11,8 @@ import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.github.fastqueue.internal.run.Cancellation;
+import com.github.fastqueue.internal.util.Threads;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;

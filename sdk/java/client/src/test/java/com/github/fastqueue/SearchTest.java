@@ -14,6 +14,8 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import com.github.fastqueue.FastQueueException.Auth;
 import com.github.fastqueue.FastQueueException.ErasureIncomplete;
 import com.github.fastqueue.FastQueueException.Invalid;
+import com.github.fastqueue.internal.http.Request;
+import com.github.fastqueue.internal.util.Fields;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneOffset;

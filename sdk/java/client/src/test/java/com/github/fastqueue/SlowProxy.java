@@ -1,5 +1,6 @@
 package com.github.fastqueue;
 
+import com.github.fastqueue.internal.util.Threads;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;

@@ -6,6 +6,7 @@ import static com.github.fastqueue.Support.deathOf;
 import static com.github.fastqueue.Support.until;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import com.github.fastqueue.internal.util.Threads;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;

@@ -6,6 +6,11 @@ import static com.github.fastqueue.Support.assertFails;
 import static com.github.fastqueue.Support.deathOf;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import com.github.fastqueue.internal.run.Cancellation;
+import com.github.fastqueue.internal.run.DeliveryInfo;
+import com.github.fastqueue.internal.run.JobRun;
+import com.github.fastqueue.internal.util.Fields;
+import com.github.fastqueue.internal.util.Threads;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -143,8 +148,8 @@ class StepTriesTest {
   @Test
   void onlyAStepWithAttemptsWritesACounter() {
     for (int attempts : List.of(0, 2)) {
-      var host = new Rehearsal(0, Codec.standard(), List.of(), Map.of());
-      var job = new JobRun(jobs.ref, Fields.of(Map.of()), host, Delivery.SIMULATED).view;
+      var host = new FakeCluster(0, Codec.standard(), List.of(), Map.of());
+      var job = new JobRun(jobs.ref, Fields.of(Map.of()), host, DeliveryInfo.SIMULATED).view;
       int written = job.step("pay", Integer.class, () -> host.tries().size(), attempts);
       assertEquals(attempts > 0 ? 1 : 0, written);
     }

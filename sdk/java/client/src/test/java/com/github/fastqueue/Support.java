@@ -3,13 +3,15 @@ package com.github.fastqueue;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.github.fastqueue.internal.http.QueueRef;
+import com.github.fastqueue.internal.util.Clock;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.function.Executable;
 
 /** What several tests need. */
-final class Support {
+public final class Support {
   /** Limits each wait, also on a busy machine. */
   static final Duration PATIENCE = Duration.ofSeconds(60);
 
@@ -18,7 +20,7 @@ final class Support {
   private Support() {}
 
   /** Lets the tests of the internal packages reach what is behind a queue. */
-  static <I, O> QueueRef<I, O> refOf(JobQueue<I, O> queue) {
+  public static <I, O> QueueRef<I, O> refOf(JobQueue<I, O> queue) {
     return queue.ref;
   }
 
@@ -52,7 +54,8 @@ final class Support {
   }
 
   /** Expects an exception whose message has some parts. */
-  static <T extends Throwable> T assertFails(Class<T> type, Executable call, String... parts) {
+  public static <T extends Throwable> T assertFails(
+      Class<T> type, Executable call, String... parts) {
     T error = assertThrows(type, call);
     assertContains(error.getMessage(), parts);
     return error;

@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.github.fastqueue.JobStatus.State;
+import com.github.fastqueue.internal.run.Flow;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;

@@ -8,6 +8,7 @@ import static com.github.fastqueue.Support.drain;
 import static com.github.fastqueue.Support.until;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import com.github.fastqueue.internal.util.Threads;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;

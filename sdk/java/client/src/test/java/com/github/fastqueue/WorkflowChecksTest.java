@@ -3,6 +3,11 @@ package com.github.fastqueue;
 import static com.github.fastqueue.Support.assertContains;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import com.github.fastqueue.internal.run.DeliveryInfo;
+import com.github.fastqueue.internal.run.Ending;
+import com.github.fastqueue.internal.run.HandlerRunner;
+import com.github.fastqueue.internal.run.JobRun;
+import com.github.fastqueue.internal.util.Fields;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -50,10 +55,12 @@ class WorkflowChecksTest extends WorkflowFixture {
   }
 
   private Ending inOldCluster(Consumer<Job> work) throws Exception {
-    var host = new Rehearsal(0, Codec.standard(), List.of(), Map.of());
+    var host = new FakeCluster(0, Codec.standard(), List.of(), Map.of());
     var handling =
-        new Handling<>(jobs.ref, Handler.of((data, job) -> work.accept(job)), List.of(), List.of());
+        new HandlerRunner<>(
+            jobs.ref, Handler.of((data, job) -> work.accept(job)), List.of(), List.of());
     var frame = Fields.of(Map.of("Workflow", true, "Rollbacks", true, "Edition", 2));
-    return handling.attempt(new JobRun(jobs.ref, Fields.of(Map.of()), host, Delivery.of(frame)));
+    return handling.attempt(
+        new JobRun(jobs.ref, Fields.of(Map.of()), host, DeliveryInfo.of(frame)));
   }
 }
