@@ -194,6 +194,7 @@
             <configuration>
               <doclint>all,-missing</doclint>
               <quiet>true</quiet>
+              <excludePackageNames>com.github.fastqueue.internal:com.github.fastqueue.internal.*</excludePackageNames>
               <!-- The fonts would add 4 MB to each jar. -->
               <additionalOptions>--no-fonts</additionalOptions>
               <!-- On the module path, Gson would hide the internal package that RecordAdapter uses. -->
