@@ -28,7 +28,7 @@ maven() {
 # Usage: copy_into FOLDER PATH...
 copy_into() { tar -cf - "${@:2}" | tar -xf - -C "$1"; }
 
-slow_tests=(-Dgroups=slow -DexcludedGroups=)
+slow_tests=(-Dgroups=slow -DexcludedGroups= -DforkCount=1)
 heap_test='**/spring/FullHeapTest.java'
 mode=${1:-quick}
 case $mode in

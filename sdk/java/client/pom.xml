@@ -10,6 +10,11 @@
   <name>FastQueue client</name>
   <description>Sends jobs to FastQueue, and runs them.</description>
 
+  <properties>
+    <!-- The quick tests mostly wait. Each JVM has its own node, and runs whole classes. -->
+    <forkCount>2</forkCount>
+  </properties>
+
   <dependencies>
     <!-- The jar contains it under another package name, so it cannot clash with the application's. -->
     <dependency>
