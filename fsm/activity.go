@@ -10,7 +10,7 @@ import (
 // The state machine counts what happens in each queue for the history. These numbers are not stored, and no result depends on them.
 
 // History returns the samples of all queues that this node has taken.
-func (f *FSM) History() *history.History { return f.options.History }
+func (f *reader) History() *history.History { return f.history }
 
 // recordBatch moves the activity of the log entries up to an index to the history. After a restart, the
 // saved history can be ahead of the state, and then has that activity already.

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -48,16 +49,16 @@ func expiryDue(k *fsmpb.APIKey) store.Due {
 	return store.Due{At: k.ExpiresMs, Kind: store.DueClock, Owner: k.Id}
 }
 
-func (s *state) cacheAPIKey(k *fsmpb.APIKey) { s.apiKeys[string(k.Hash)], s.keyIDs[k.Id] = k, k }
+func (s *accounts) cacheAPIKey(k *fsmpb.APIKey) { s.apiKeys[string(k.Hash)], s.keyIDs[k.Id] = k, k }
 
-func (s *state) saveAPIKey(k *fsmpb.APIKey) {
+func (s *accounts) saveAPIKey(k *fsmpb.APIKey) {
 	s.batch.Set(store.APIKey(k.Hash), s.encode(k))
 	s.changedKeys = append(s.changedKeys, string(k.Hash))
 }
 
-// publishAPIKeys gives other goroutines copies of the changed keys, because each long poll needs its key.
-func (f *FSM) publishAPIKeys() {
-	s := f.state
+// publishAPIKeys returns copies of the API keys by hash for other goroutines, because each long poll needs its key.
+// Call it after each batch.
+func (s *accounts) publishAPIKeys() *sync.Map {
 	for _, hash := range s.changedKeys {
 		if k := s.apiKeys[hash]; k != nil {
 			s.publishedKeys.Store(hash, proto.CloneOf(k))
@@ -66,18 +67,18 @@ func (f *FSM) publishAPIKeys() {
 		}
 	}
 	s.changedKeys = nil
-	f.apiKeys.Store(s.publishedKeys)
+	return s.publishedKeys
 }
 
 // apiKeyByHash returns a key as of the last batch, or nil. Do not change it.
 func (v *View) apiKeyByHash(hash []byte) *fsmpb.APIKey {
-	if k, ok := v.f.apiKeys.Load().Load(string(hash)); ok && !v.closed {
+	if k, ok := v.f.shared.apiKeys.Load().Load(string(hash)); ok && !v.closed {
 		return k.(*fsmpb.APIKey)
 	}
 	return nil
 }
 
-func (s *state) loadAPIKeys(r scanner) (err error) {
+func (s *accounts) loadAPIKeys(r scanner) (err error) {
 	lower, upper := store.APIKeys()
 	r.Scan(lower, upper, func(key, value []byte) bool {
 		k := &fsmpb.APIKey{}
@@ -93,7 +94,7 @@ func (s *state) loadAPIKeys(r scanner) (err error) {
 }
 
 // applyRecordKeyUse records the hour in which an API key is used. The key may have been deleted or have expired.
-func (s *state) applyRecordKeyUse(c *fsmpb.RecordKeyUse) *fsmpb.Result {
+func (s *accounts) applyRecordKeyUse(c *fsmpb.RecordKeyUse) *fsmpb.Result {
 	if k := s.keyIDs[c.Id]; k != nil && k.LastUsedMs < hourOf(s.now) && !keyHasExpired(k, s.now) {
 		k.LastUsedMs = hourOf(s.now)
 		s.saveAPIKey(k)
@@ -101,7 +102,7 @@ func (s *state) applyRecordKeyUse(c *fsmpb.RecordKeyUse) *fsmpb.Result {
 	return &fsmpb.Result{}
 }
 
-func (s *state) applyCreateAPIKey(by *caller, c *fsmpb.CreateAPIKey, owner string) *fsmpb.Result {
+func (s *accounts) applyCreateAPIKey(by *caller, c *fsmpb.CreateAPIKey, owner string) *fsmpb.Result {
 	if c.Name == "" || len(c.Name) > MaxAPIKeyNameBytes || len(c.Hash) != sha256.Size || len(c.Hint) > maxHintBytes ||
 		c.ExpiresInDays > MaxAPIKeyDays || s.apiKeys[string(c.Hash)] != nil || !areRights(c.Can, true) {
 		return rejected(CodeInvalid)
@@ -117,7 +118,7 @@ func (s *state) applyCreateAPIKey(by *caller, c *fsmpb.CreateAPIKey, owner strin
 	return s.apiKeyResult(k)
 }
 
-func (s *state) applyUpdateAPIKey(c *fsmpb.UpdateAPIKey) *fsmpb.Result {
+func (s *accounts) applyUpdateAPIKey(c *fsmpb.UpdateAPIKey) *fsmpb.Result {
 	k := s.keyIDs[c.Id]
 	if k == nil {
 		return rejected(CodeAPIKeyNotFound)
@@ -140,24 +141,24 @@ func (s *state) applyUpdateAPIKey(c *fsmpb.UpdateAPIKey) *fsmpb.Result {
 }
 
 // expireIn sets when k expires, counted from now; 0: never.
-func (s *state) expireIn(k *fsmpb.APIKey, days uint32) {
+func (s *accounts) expireIn(k *fsmpb.APIKey, days uint32) {
 	if k.ExpiresMs != 0 {
-		s.removeDue(expiryDue(k))
+		s.hooks.removeDue(expiryDue(k))
 	}
 	k.ExpiresMs = 0
 	if days > 0 {
 		k.ExpiresMs = s.now + int64(days)*24*time.Hour.Milliseconds()
-		s.addDue(expiryDue(k))
+		s.hooks.addDue(expiryDue(k))
 	}
 }
 
-func (s *state) applyDeleteAPIKey(c *fsmpb.DeleteAPIKey) *fsmpb.Result {
+func (s *accounts) applyDeleteAPIKey(c *fsmpb.DeleteAPIKey) *fsmpb.Result {
 	k := s.keyIDs[c.Id]
 	if k == nil {
 		return rejected(CodeAPIKeyNotFound)
 	}
 	s.expireIn(k, 0)
-	s.dropScope(s.scopes[k.Id])
+	s.hooks.dropResults(k.Id)
 	s.batch.Delete(store.APIKey(k.Hash))
 	delete(s.apiKeys, string(k.Hash))
 	delete(s.keyIDs, k.Id)
@@ -166,7 +167,7 @@ func (s *state) applyDeleteAPIKey(c *fsmpb.DeleteAPIKey) *fsmpb.Result {
 }
 
 // apiKeyResult returns a copy without the hash, and with the rights that the key has now.
-func (s *state) apiKeyResult(k *fsmpb.APIKey) *fsmpb.Result {
+func (s *accounts) apiKeyResult(k *fsmpb.APIKey) *fsmpb.Result {
 	public := proto.CloneOf(k)
 	public.Hash, public.Can = nil, s.keyCaller(k).can
 	return &fsmpb.Result{Value: &fsmpb.Result_ApiKey{ApiKey: public}}

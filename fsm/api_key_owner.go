@@ -46,7 +46,7 @@ func (c *caller) keyOwner() string {
 
 // ownKeyCommand returns the owner if a command creates or deletes a key of a caller who is no admin. A key cannot create
 // another one, which would survive its deletion.
-func (s *state) ownKeyCommand(by *caller, c *fsmpb.Command) (owner string) {
+func (s *accounts) ownKeyCommand(by *caller, c *fsmpb.Command) (owner string) {
 	create := c.GetCreateApiKey()
 	if c.GetDeleteApiKey() != nil || create != nil && len(create.Can) == 0 && by.key == nil {
 		return by.keyOwner()
@@ -55,7 +55,7 @@ func (s *state) ownKeyCommand(by *caller, c *fsmpb.Command) (owner string) {
 }
 
 // applyOfOwner applies a command for which ownKeyCommand has returned an owner.
-func (s *state) applyOfOwner(by *caller, owner string, c *fsmpb.Command) *fsmpb.Result {
+func (s *accounts) applyOfOwner(by *caller, owner string, c *fsmpb.Command) *fsmpb.Result {
 	if create := c.GetCreateApiKey(); create != nil {
 		return s.applyCreateAPIKey(by, create, owner)
 	}
@@ -67,7 +67,7 @@ func (s *state) applyOfOwner(by *caller, owner string, c *fsmpb.Command) *fsmpb.
 
 // auditOwnKeys makes the owner the target of a record about own keys. Repeats then share a record, so users without rights cannot
 // fill the trail with the names of keys.
-func (s *state) auditOwnKeys(r *fsmpb.AuditRecord, c *fsmpb.Command) {
+func (s *accounts) auditOwnKeys(r *fsmpb.AuditRecord, c *fsmpb.Command) {
 	if by, err := s.caller(c.Principal); err == nil {
 		r.Target = cmp.Or(s.ownKeyCommand(&by, c), r.Target)
 	}
@@ -75,7 +75,7 @@ func (s *state) auditOwnKeys(r *fsmpb.AuditRecord, c *fsmpb.Command) {
 
 // checkKeyLimits returns a rejection if there can be no other key of an owner, or of nobody. The two kinds are counted apart, so
 // that users cannot keep admins from creating keys.
-func (s *state) checkKeyLimits(owner string) *fsmpb.Result {
+func (s *accounts) checkKeyLimits(owner string) *fsmpb.Result {
 	sameKind, sameOwner := 0, 0
 	for _, k := range s.apiKeys { // the order does not change the sums
 		if (k.GetOwner() == "") == (owner == "") {
@@ -95,7 +95,7 @@ func (s *state) checkKeyLimits(owner string) *fsmpb.Result {
 }
 
 // deleteKeysOf deletes the keys that a user owns.
-func (s *state) deleteKeysOf(u *fsmpb.User) {
+func (s *accounts) deleteKeysOf(u *fsmpb.User) {
 	var owned []uint64
 	for id, k := range s.keyIDs {
 		if k.Owner == u.Name {

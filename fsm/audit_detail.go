@@ -18,7 +18,7 @@ func (s *state) describeChanges(r *fsmpb.AuditRecord, c *fsmpb.Command) {
 		r.Changes = givenFields(op.UpdateTask.ProtoReflect())
 	case *fsmpb.Command_UpdateSchedule:
 		next := op.UpdateSchedule.Schedule
-		if old := s.storedSchedule(next.GetName()); old != nil && old.Paused != next.GetPaused() {
+		if old := s.schedules.storedSchedule(next.GetName()); old != nil && old.Paused != next.GetPaused() {
 			r.Changes = []string{fmt.Sprint("paused=", next.GetPaused())}
 		}
 	}

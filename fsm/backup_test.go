@@ -108,8 +108,8 @@ func TestRestoredStates(t *testing.T) {
 		t.Errorf("admin has the logins %v", u.Logins)
 	}
 	v.Close()
-	if len(r.fsm.state.sessions) != 0 {
-		t.Errorf("the state has the sessions %v", r.fsm.state.sessions)
+	if len(r.fsm.state.results.sessions) != 0 {
+		t.Errorf("the state has the sessions %v", r.fsm.state.results.sessions)
 	}
 
 	r.now += time.Minute.Milliseconds() // the leases have expired

@@ -19,7 +19,7 @@ func BenchmarkResults(b *testing.B) {
 	for _, kind := range []struct {
 		name, set, result string
 		keepS             uint32
-	}{{name: "plain"}, {name: "kept", result: benchResult, keepS: maxKeepSeconds}, {name: "member", set: "s"}} {
+	}{{name: "plain"}, {name: "kept", result: benchResult, keepS: uint32(MaxKeep / time.Second)}, {name: "member", set: "s"}} {
 		b.Run(kind.name, func(b *testing.B) {
 			d := newDriver(b, b.TempDir())
 			b.Cleanup(d.close)

@@ -3,6 +3,27 @@ package fsm
 import "github.com/fastqueue/fastqueue/fsm/store"
 
 const (
+	// maxDuePerEntry is the number of timers that one log entry handles (see advance). A queue can use
+	// maxDuePerTurn of them before it is the turn of the next queue.
+	maxDuePerEntry = 1_000
+	maxDuePerTurn  = 100
+
+	// A job with more than maxStepsAtOnce entries leaves their removal to a timer, which counts once for each entriesPerTimer.
+	maxStepsAtOnce  = 32
+	entriesPerTimer = 10
+
+	// One log entry moves at most maxMoved messages with maxMovedBytes of contents to other queues, but
+	// always one. The entries of jobs that returns have to search count, too.
+	maxMoved      = 1_000
+	maxMovedBytes = 1 << 20
+
+	// maxExpiredBytes is the size of the contents that one log entry reads to find messages at the end of their retention.
+	maxExpiredBytes = 1 << 20
+
+	maxSetsPerEntry = 100 // sets that end right after their last members. Timers end the others
+)
+
+const (
 	dueWindowItems = 1_024
 	// maxWindowItems limits the memory of the windows of all queues together. Above it, all
 	// windows are emptied.
@@ -18,12 +39,12 @@ type budgets struct {
 	duePerEntry, duePerTurn, setsPerEntry int
 	moved, movedBytes                     int
 	expiredBytes, taskBytes, receiveBytes int
-	singleDeletes, firstOfGroup           int
-	recordKeys, recordBytes, indexedKeys  int
-	sessionResults, callerKeys, sets      int
+	firstOfGroup, sets                    int
 	steps, stepsBytes, signalsBytes       int
 	copiesBytes, subscribers              int
 	stepsAtOnce                           int
+
+	resultBudgets
 }
 
 var defaultBudgets = budgets{

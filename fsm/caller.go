@@ -30,7 +30,7 @@ func userCaller(u *fsmpb.User) caller { return caller{id: u.Id, name: u.Name, ca
 
 func keyCaller(k *fsmpb.APIKey) caller { return caller{id: k.Id, name: k.Name, can: k.Can, key: k} }
 
-func (s *state) keyCaller(k *fsmpb.APIKey) caller {
+func (s *accounts) keyCaller(k *fsmpb.APIKey) caller {
 	if k.Owner != "" {
 		return ownedKeyCaller(k, s.users[k.Owner])
 	}
@@ -58,13 +58,13 @@ func (c *caller) lacksTarget(name string) *fsmpb.Error {
 }
 
 // caller returns who sent a command.
-func (s *state) caller(p *fsmpb.Principal) (caller, *fsmpb.Error) {
+func (s *accounts) caller(p *fsmpb.Principal) (caller, *fsmpb.Error) {
 	c, err := s.identify(p)
-	c.origins = s
+	c.origins = s.hooks.origins
 	return c, err
 }
 
-func (s *state) identify(p *fsmpb.Principal) (caller, *fsmpb.Error) {
+func (s *accounts) identify(p *fsmpb.Principal) (caller, *fsmpb.Error) {
 	if len(p.GetApiKey()) > 0 {
 		k := s.apiKeys[string(p.ApiKey)]
 		if !admits(k, p, s.now) {
@@ -82,7 +82,7 @@ func (s *state) identify(p *fsmpb.Principal) (caller, *fsmpb.Error) {
 }
 
 // admin returns the user who sent a command, or an error if it was not an admin.
-func (s *state) admin(p *fsmpb.Principal) (caller, *fsmpb.Error) {
+func (s *accounts) admin(p *fsmpb.Principal) (caller, *fsmpb.Error) {
 	c, err := s.caller(p)
 	if err == nil {
 		err = c.lacks(fsmpb.Verb_ADMIN, "")
@@ -91,7 +91,7 @@ func (s *state) admin(p *fsmpb.Principal) (caller, *fsmpb.Error) {
 }
 
 // userOf returns the user of an access token or a verified password, or nil if it is no longer valid.
-func (s *state) userOf(p *fsmpb.Principal) *fsmpb.User {
+func (s *accounts) userOf(p *fsmpb.Principal) *fsmpb.User {
 	u := s.userIDs[p.GetUser()]
 	if u == nil || u.Version != p.GetVersion() || !isLoggedIn(u, p.GetFamily()) || !isSigned(s.keys, p) {
 		return nil
@@ -114,10 +114,10 @@ func (s *state) queueFor(c *caller, verb fsmpb.Verb, name string) (*queue, *fsmp
 	if q := s.queues[name]; q != nil {
 		return q, nil
 	}
-	return nil, queueNotFound()
+	return nil, reject(CodeQueueNotFound)
 }
 
-// caller does the same as state.caller with the committed records.
+// caller does the same as accounts.caller with the committed records.
 func (v *View) caller(p *fsmpb.Principal) (caller, *fsmpb.Error) {
 	if len(p.GetApiKey()) > 0 {
 		if k := v.apiKeyByHash(p.ApiKey); admits(k, p, v.f.Now()) {
@@ -132,7 +132,7 @@ func (v *View) caller(p *fsmpb.Principal) (caller, *fsmpb.Error) {
 		return caller{}, unauthenticated(p)
 	}
 	if p.GetSubject() != nil {
-		return subjectCaller(v.f.issuers.Load(), v.f.Keys(), p)
+		return subjectCaller(v.f.shared.issuers.Load(), v.f.Keys(), p)
 	}
 	u := v.User(p.GetName())
 	if u == nil || u.Id != p.GetUser() || u.Version != p.GetVersion() || !isLoggedIn(u, p.GetFamily()) || !isSigned(v.f.Keys(), p) {
@@ -149,7 +149,7 @@ func (v *View) queueFor(c *caller, verb fsmpb.Verb, name string) (*fsmpb.Queue, 
 	if q := get(v, store.QueueKey(name), &fsmpb.Queue{}); q != nil && c.mayOn(verb, name, q.SelfRegistered) { // it may be newer than the check
 		return q, nil
 	}
-	return nil, queueNotFound()
+	return nil, reject(CodeQueueNotFound)
 }
 
 func unauthenticated(p *fsmpb.Principal) *fsmpb.Error {

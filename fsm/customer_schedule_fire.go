@@ -46,13 +46,13 @@ func (s *state) fire(q *queue, f *fsmpb.Firing) {
 			continue
 		}
 		r := proto.CloneOf(old)
-		s.recordRun(r, s.sendPlanned(&caller{isSchedule: true}, q, r.Message, f.Planned), f.PlannedMs, f.NextMs)
+		s.schedules.recordRun(r, s.sendPlanned(&caller{isSchedule: true}, q, r.Message, f.Planned), f.PlannedMs, f.NextMs)
 		s.replaceCustomerSchedule(q, old, r)
 	}
 }
 
 // freePlaces returns how many more messages the max_length of a queue allows.
-func (q *queue) freePlaces() uint64 {
+func (q *queueRecord) freePlaces() uint64 {
 	return q.capacity(forSends) - min(q.length(), q.capacity(forSends))
 }
 
@@ -88,12 +88,12 @@ func (s *state) plannedQueues() (queues []plannedQueue, firstMS int64) {
 }
 
 // FirstCustomerSchedule returns the time in milliseconds at which the first one is due, even if its queue has no room.
-func (f *FSM) FirstCustomerSchedule() int64 { return f.plan.Load().firstOfQueues }
+func (f *reader) FirstCustomerSchedule() int64 { return f.shared.plan.Load().firstOfQueues }
 
 // NextFiring is FirstCustomerSchedule for the queues that have room.
-func (f *FSM) NextFiring() int64 {
+func (f *reader) NextFiring() int64 {
 	next := int64(math.MaxInt64)
-	for _, q := range f.plan.Load().queues {
+	for _, q := range f.shared.plan.Load().queues {
 		if q.room() > 0 {
 			next = min(next, q.firstMS)
 		}
@@ -102,8 +102,8 @@ func (f *FSM) NextFiring() int64 {
 }
 
 // DueQueues returns the queues that have due customer schedules and room, in any order.
-func (f *FSM) DueQueues(now int64) (names []string) {
-	for _, q := range f.plan.Load().queues {
+func (f *reader) DueQueues(now int64) (names []string) {
+	for _, q := range f.shared.plan.Load().queues {
 		if q.firstMS <= now && q.room() > 0 {
 			names = append(names, q.name)
 		}
@@ -113,10 +113,10 @@ func (f *FSM) DueQueues(now int64) (names []string) {
 
 // Firings returns the earliest due schedules of a queue, up to limit and as far as the queue has room. The caller adds the
 // planned and the next time.
-func (f *FSM) Firings(name string, now int64, limit int) (firings []*fsmpb.Firing) {
+func (f *reader) Firings(name string, now int64, limit int) (firings []*fsmpb.Firing) {
 	v := f.currentView()
 	defer v.Close()
-	q := &queue{rec: get(v, store.QueueKey(name), &fsmpb.Queue{})}
+	q := &queueRecord{rec: get(v, store.QueueKey(name), &fsmpb.Queue{})}
 	all := q.rec.GetSchedules()
 	if all.GetFirstMs() == 0 || all.FirstMs > now || q.freePlaces() == 0 {
 		return nil

@@ -1,6 +1,9 @@
 package fsm
 
 import (
+	"cmp"
+	"maps"
+	"slices"
 	"testing"
 	"time"
 
@@ -178,3 +181,5 @@ func (d *driver) query(q *fsmpb.Query) *fsmpb.QueryResult {
 func (d *driver) set(name string) *fsmpb.Set {
 	return d.query(&fsmpb.Query{Op: &fsmpb.Query_GetSet{GetSet: &fsmpb.GetSet{Name: name}}}).GetSet()
 }
+
+func sortedKeys[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }

@@ -54,7 +54,7 @@ func (s *state) sendDuringRun(by *caller, q *queue, m *message, jobs []*fsmpb.Qu
 	}
 	sent := s.sendChecked(by, room, jobs)
 	wasStopped := m.stop != noStop
-	if *m = s.listed(q, m.number); !wasStopped && m.isInterrupted(q) { // a job that sends its own successor means to finish
+	if *m = s.listed(q, m.number); !wasStopped && q.isInterrupted(m) { // a job that sends its own successor means to finish
 		m.withdrawStop()
 	}
 	return sent, nil
@@ -139,7 +139,7 @@ func (s *state) checkFollowUps(by *caller, m *message, jobs []*fsmpb.QueuedMessa
 	for i, f := range jobs {
 		to := s.queues[f.Queue]
 		if to == nil {
-			return i, queueNotFound()
+			return i, reject(CodeQueueNotFound)
 		}
 		inheritGroup(m, to, f.Message)
 		if err := s.unsendable(to, f.Message); err != nil {

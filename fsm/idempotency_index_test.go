@@ -41,7 +41,7 @@ func (s *scenario) wantKeyStorage(caller uint64, records, positions, indexed int
 	s.t.Helper()
 	v := s.fsm.View()
 	defer v.Close()
-	got := [...]int{int(v.count(store.Results(caller))), int(v.count(store.ResultsOf(caller))), len(s.fsm.state.keyIndex.places)}
+	got := [...]int{int(v.count(store.Results(caller))), int(v.count(store.ResultsOf(caller))), len(s.fsm.state.results.keyIndex.places)}
 	if want := [...]int{records, positions, indexed}; got != want {
 		s.t.Errorf("records, stored positions and indexed keys are %d, want %d", got, want)
 	}
@@ -84,7 +84,7 @@ func TestKeysBeyondTheLimitLastTwoMinutes(t *testing.T) {
 func TestKeysThatDoNotFitTheIndexAreFound(t *testing.T) {
 	s := newScenario(t)
 	s.run("create-queue q\n----\n")
-	index := &s.fsm.state.keyIndex
+	index := &s.fsm.state.results.keyIndex
 	s.fsm.state.budget.indexedKeys = 11
 	name := append(binary.BigEndian.AppendUint64(nil, s.fsm.state.queues["q"].rec.Id), '3')
 	index.places[hashOfName(1, name)] = 0 // as if another key had the same hash

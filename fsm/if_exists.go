@@ -61,7 +61,7 @@ func (s *state) yieldToNewer(q *queue, n *fsmpb.NewMessage, parent *message) {
 func (s *state) takeOver(q *queue, m *message, how fsmpb.IfExists, a admission, readyAt int64) int64 {
 	switch older := a.older; {
 	case older == nil || older.state == dead:
-	case older.outlastsReplacement() && !older.endsAtOnce(q):
+	case older.outlastsReplacement() && !endsAtOnce(older, q):
 		m.waitsFor = older.number
 	default:
 		if m.waitsFor = older.waitsFor; how == fsmpb.IfExists_UPDATE {
@@ -118,7 +118,7 @@ func (s *state) freeKey(q *queue, text string) {
 // endWait lets the job that waits for the lease of an older one go on. It may have been cancelled or returned in the meantime.
 func (s *state) endWait(q *queue, older *message, outcome fsmpb.MessageState) {
 	m, ok := s.stored(q, older.replacedBy)
-	if isInterrupted := outcome == cancelled && older.isInterruptible(q); older.hasSteps() && !isInterrupted {
+	if isInterrupted := outcome == cancelled && q.isInterruptible(older); older.hasSteps() && !isInterrupted {
 		older.replacedBy = 0
 	}
 	if !ok || m.waitsFor != older.number {

@@ -18,7 +18,7 @@ import "github.com/fastqueue/fastqueue/fsm/fsmpb"
 const stopByReplacement = "replaced"
 
 // isInterruptible reports whether these rules apply to a job of q. Sagas and dead letters have their own rules for stops.
-func (m *message) isInterruptible(q *queue) bool {
+func (q *queueRecord) isInterruptible(m *message) bool {
 	return q.rec.Settings.GetInterruptible() != 0 && !m.isSaga() && m.source == "" && !m.shielded
 }
 
@@ -28,21 +28,23 @@ func (s *state) shieldsChildren(c *call) bool {
 }
 
 // isInterrupted reports whether a job should end its run, and must not begin another one.
-func (m *message) isInterrupted(q *queue) bool { return m.hasPendingStop() && m.isInterruptible(q) }
+func (q *queueRecord) isInterrupted(m *message) bool {
+	return m.hasPendingStop() && q.isInterruptible(m)
+}
 
 // endsAtOnce reports whether a stop cancels a job without its handler.
-func (m *message) endsAtOnce(q *queue) bool {
-	return m.isInterruptible(q) && (m.state == ready || m.state == delayed) && m.waitsOn == noWait && m.stop != stopRecorded
+func endsAtOnce(m *message, q *queue) bool {
+	return q.isInterruptible(m) && (m.state == ready || m.state == delayed) && m.waitsOn == noWait && m.stop != stopRecorded
 }
 
 // isInterruptedRun reports whether r ends the run of an interrupted job. r is nil if the lease has expired.
 func isInterruptedRun(q *queue, m *message, r *fsmpb.MessageReturn) bool {
-	return m.isInterrupted(q) && !isID(r.GetReceipt())
+	return q.isInterrupted(m) && !isID(r.GetReceipt())
 }
 
 // markReplaced lets a job know the replacement that waits for its end, and stores its state.
 func (s *state) markReplaced(q *queue, m *message, newer uint64) {
-	if m.replacedBy = newer; m.isInterruptible(q) && (m.state == leased || m.waitsOn != noWait) {
+	if m.replacedBy = newer; q.isInterruptible(m) && (m.state == leased || m.waitsOn != noWait) {
 		s.stopJob(q, m, stopText(stopByReplacement, ""))
 	} else {
 		s.storeState(q, m)

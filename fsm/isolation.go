@@ -47,7 +47,7 @@ func (m *message) endOfIsolation(failures []*fsmpb.Failure, tries func() []*fsmp
 // limitIsolation shortens the delay with which a busy worker requeues an isolated job, so that the job is
 // ready at the end of its isolation. Both delays are in ms.
 func (s *state) limitIsolation(q *queue, m *message, r *fsmpb.MessageReturn, delay int64) int64 {
-	if !r.GetNotBegun() || delay == 0 || isLastAttempt(q, m) {
+	if !r.GetNotBegun() || delay == 0 || q.isLastAttempt(m) {
 		return delay
 	}
 	if until := s.isolatedUntil(q, m); m.received < until {

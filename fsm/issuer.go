@@ -42,7 +42,7 @@ func subjectCaller(all *fsmpb.IssuerList, keys *fsmpb.Keys, p *fsmpb.Principal) 
 	return c, nil
 }
 
-func (s *state) loadIssuers(r scanner) error {
+func (s *accounts) loadIssuers(r scanner) error {
 	s.issuers = &fsmpb.IssuerList{}
 	if v, ok := r.Get(store.IssuersKey()); ok {
 		if err := decode(v, s.issuers); err != nil {
@@ -53,16 +53,16 @@ func (s *state) loadIssuers(r scanner) error {
 }
 
 // saveIssuers replaces the list, because other goroutines read the old one.
-func (s *state) saveIssuers(all []*fsmpb.Issuer) {
+func (s *accounts) saveIssuers(all []*fsmpb.Issuer) {
 	s.issuers = &fsmpb.IssuerList{Issuers: all}
 	s.batch.Set(store.IssuersKey(), s.encode(s.issuers))
 }
 
-func (s *state) issuerNamed(name string) (int, bool) {
+func (s *accounts) issuerNamed(name string) (int, bool) {
 	return slices.BinarySearchFunc(s.issuers.Issuers, name, func(i *fsmpb.Issuer, name string) int { return strings.Compare(i.Name, name) })
 }
 
-func (s *state) applyPutIssuer(c *fsmpb.Issuer) *fsmpb.Result {
+func (s *accounts) applyPutIssuer(c *fsmpb.Issuer) *fsmpb.Result {
 	isWrong := func(r *fsmpb.IssuerRule) bool { return len(r.Claims) == 0 || !areRights(r.Can, false) }
 	if c.Name == "" || c.Url == "" || c.Audience == "" || len(c.Rules) > MaxIssuerRules || slices.ContainsFunc(c.Rules, isWrong) {
 		return rejected(CodeInvalid)
@@ -99,7 +99,7 @@ func sameClaims(a, b *fsmpb.IssuerRule) bool {
 	return slices.EqualFunc(a.Claims, b.Claims, func(a, b *fsmpb.Tag) bool { return proto.Equal(a, b) })
 }
 
-func (s *state) applyDeleteIssuer(c *fsmpb.DeleteIssuer) *fsmpb.Result {
+func (s *accounts) applyDeleteIssuer(c *fsmpb.DeleteIssuer) *fsmpb.Result {
 	i, found := s.issuerNamed(c.Name)
 	if !found {
 		return rejected(CodeIssuerNotFound)

@@ -28,7 +28,7 @@ func isRival(how fsmpb.IfExists, job, deadJob uint64) bool {
 }
 
 // diedIn reports whether a job that is now in the queue in has died in the queue home.
-func (m *message) diedIn(home, in *queue) bool {
+func diedIn(m *message, home, in *queue) bool {
 	return in == home && m.state == dead || m.source == home.rec.Name
 }
 
@@ -46,7 +46,7 @@ func (s *state) supersede(q *queue, m *message) {
 		for _, ended := range [...]bool{false, true} {
 			for number := range s.jobsWithKey(in, indexEntry{keyText(in.rec.Settings, m.group, job.Key), ended}) {
 				other, ok := s.stored(in, number)
-				diedHere := ok && number != m.number && other.diedIn(q, in)
+				diedHere := ok && number != m.number && diedIn(&other, q, in)
 				if in == q && other.state == done || diedHere && other.rerunAs != 0 {
 					break
 				}
@@ -102,7 +102,7 @@ func (s *state) deadReplacement(q *queue, m *message, job *fsmpb.Message) uint64
 				if number <= m.number || in == q && other.state == done {
 					break
 				}
-				if !ok || !other.diedIn(q, in) {
+				if !ok || !diedIn(&other, q, in) {
 					continue
 				}
 				if supplants(s.content(in, number).IfExists, job.IfExists) {

@@ -39,7 +39,7 @@ func appendLabelHash(hashes []byte, name, value string) []byte {
 	return append(hashes, sum[:labelHashBytes]...)
 }
 
-func (q *queue) hashesOf(job *fsmpb.Message) []byte {
+func (q *queueRecord) hashesOf(job *fsmpb.Message) []byte {
 	return labelHashes(q.rec.Settings.GetLabels(), job.Group, contentOf(job.Content).Attributes)
 }
 
@@ -48,7 +48,7 @@ func labelKey(queue uint64, hash []byte, number uint64) []byte {
 }
 
 // indexesLabelsOf reports whether the job with a number belongs in the index.
-func (q *queue) indexesLabelsOf(number uint64) bool {
+func (q *queueRecord) indexesLabelsOf(number uint64) bool {
 	return q.hasLabels() && (number < q.rec.Unindexed.GetFirst() || number >= q.rec.Unindexed.GetEnd())
 }
 

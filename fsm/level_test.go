@@ -111,9 +111,9 @@ func TestNodesMustSupportTheLevelOfTheirCluster(t *testing.T) {
 			Member:  &fsmpb.Member{Id: "n1-a", Version: "v7.1", MinLevel: 98, MaxLevel: 99},
 		}},
 	})}})})
-	v := f.View()
-	defer v.Close()
-	if err := f.state.checkLevel(v.r); err == nil || !strings.Contains(err.Error(), "level 99") || !strings.Contains(err.Error(), "install version v7.1") {
+	r := f.store.NewReader()
+	defer r.Close()
+	if err := f.state.checkLevel(r); err == nil || !strings.Contains(err.Error(), "level 99") || !strings.Contains(err.Error(), "install version v7.1") {
 		t.Errorf("the level is accepted: %v", err)
 	}
 }

@@ -36,7 +36,7 @@ func (s *state) jobChanges(m *message, c *change) {
 	if c.outcome != continues || c.moves() {
 		s.stopsRunningIn(c.from, m, c.outcome)
 	}
-	if c.outcome == done && m.hasPendingStop() && !m.isInterruptible(c.from) {
+	if c.outcome == done && m.hasPendingStop() && !c.from.isInterruptible(m) {
 		s.adviseIgnoredStop(c.from, m)
 	}
 	if m.shared > 0 && m.waitsFor != 0 && c.ends() {

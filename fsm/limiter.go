@@ -51,7 +51,7 @@ func stepOfSecond(settings *fsmpb.QueueSettings) rate {
 
 // roomOfLimiter returns the free room of a limiter.
 func roomOfLimiter(rec *fsmpb.Queue, now int64) freeRoom {
-	limits, leased := queue{rec: rec}, rec.Limiter.Leased
+	limits, leased := queueRecord{rec: rec}, rec.Limiter.Leased
 	starts, nextStart := limits.allowed(now)
 	if rec.Settings.GetMaxPerSecond() > 0 {
 		inStep, nextStep := stepOfSecond(rec.Settings).allows(rec.Recent, now)

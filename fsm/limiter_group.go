@@ -170,15 +170,15 @@ func (l *limiter) storeLine(hash uint64, r *fsmpb.GroupRate, next line) {
 }
 
 // groupLineDue returns when the line in a limiter's record of a group needs a review, or 0 if there is none.
-func (s *state) groupLineDue(q *queue, r *fsmpb.GroupRate) int64 {
+func (q *queueRecord) groupLineDue(r *fsmpb.GroupRate, now int64) int64 {
 	if len(r.Line) == 0 {
 		return 0
 	}
-	latest := s.now + idleLineMS
-	if r.DueMs > s.now { // keeping the timer saves writes, and a review that comes too early changes nothing
+	latest := now + idleLineMS
+	if r.DueMs > now { // keeping the timer saves writes, and a review that comes too early changes nothing
 		latest = r.DueMs
 	}
-	return earliest(latest, line(r.Line).due(s.now, q.groupRate().nextExpiry(r.Recent, s.now)))
+	return earliest(latest, line(r.Line).due(now, q.groupRate().nextExpiry(r.Recent, now)))
 }
 
 // noteGroup lets the end of the command review the line of a group.

@@ -15,7 +15,7 @@ var limiterSettings = []string{
 // IsLimiterSetting reports whether a number or a switch has an effect in a limiter.
 func IsLimiterSetting(name string) bool { return slices.Contains(limiterSettings, name) }
 
-func (q *queue) isLimiter() bool { return q.rec.Settings.GetLimiter() != 0 }
+func (q *queueRecord) isLimiter() bool { return q.rec.Settings.GetLimiter() != 0 }
 
 // isMember reports whether a queue shares the limits of q.limiter.
 func (q *queue) isMember() bool { return q.limiter != nil && q.limiter.q != q }

@@ -78,7 +78,7 @@ func (f *flood) join(m *floodMember, backlog int) {
 	for _, group := range m.groups {
 		f.must(sendToGroup(m.name, group, backlog))
 	}
-	m.served, m.published, f.members = map[string]int{}, f.fsm.published(m.name), append(f.members, m)
+	m.served, m.published, f.members = map[string]int{}, f.fsm.shared.queue(m.name), append(f.members, m)
 }
 
 // step passes some time. It acknowledges and replaces the jobs that have ended, and serves the long polls.

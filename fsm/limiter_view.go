@@ -21,7 +21,7 @@ func (v *View) limiterOf(q *fsmpb.Queue) *fsmpb.Queue {
 
 // membersOf returns the members of a limiter, sorted by name.
 func (v *View) membersOf(limiter *fsmpb.Queue) (members []*fsmpb.Queue) {
-	names := v.f.published(limiter.Name).members.Load()
+	names := v.f.shared.queue(limiter.Name).members.Load()
 	if names == nil {
 		return nil
 	}
@@ -47,7 +47,7 @@ func (v *View) limiterInfo(q *fsmpb.Queue) *fsmpb.LimiterInfo {
 	if l != q {
 		shown.Room, shown.WaitingGroups = demandRoom(l, q), q.WaitingGroups
 		room = room.forMember(l.Limiter.Line, q)
-		if q.Ready == 0 || (&queue{rec: q}).room() == 0 {
+		if q.Ready == 0 || (&queueRecord{rec: q}).room() == 0 {
 			room = freeRoom{}
 		}
 	}
@@ -66,7 +66,7 @@ func (r freeRoom) forMember(tickets line, q *fsmpb.Queue) freeRoom {
 // demandRoom returns how many more jobs a limiter lets a member run. The jobs of other members do not
 // count, because a member without demand would get no worker, and so never a turn.
 func demandRoom(l, member *fsmpb.Queue) uint64 {
-	leases := (&queue{rec: l}).room()
+	leases := (&queueRecord{rec: l}).room()
 	room := min(leases-min(leases, member.Leased), member.Ready-member.WaitingReady, roomBesideTargets(member))
 	for _, rate := range [...]uint32{l.Settings.GetMaxPerSecond(), l.Settings.GetMaxPerPeriod()} {
 		room = min(room, cmp.Or(uint64(rate), room))

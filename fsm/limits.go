@@ -14,12 +14,9 @@ const (
 	MaxReceive      = 1000    // messages in the response to one receive
 	MaxReceiveBytes = 1 << 20 // total size of their contents. The first message is always returned
 
-	// A query for messages examines this many, and reads this many bytes of their contents.
-	MaxPeekExamined = 10_000
-	maxPeekBytes    = 32 << 20
+	MaxPeekExamined = 10_000 // messages that one query examines
 
-	maxSearchWork = 250_000 // of one page of a search, in small records (see search.go)
-	MaxCounted    = 10_000  // jobs after which a count stops
+	MaxCounted = 10_000 // jobs after which a count stops
 
 	MaxTraceHeaderBytes = 4 << 10 // of Content.trace_header, in addition to MaxMessageBytes
 
@@ -84,21 +81,17 @@ const (
 	MaxTopics      = 100   // to which a queue subscribes
 	MaxSubscribers = 1_000 // of a topic
 	// MaxCopiesBytes is the size of the copies of one message, or of the follow-up jobs of one job. A log entry that has stored as
-	// much takes no others. A copy counts for at least minCopyBytes.
+	// much takes no others.
 	MaxCopiesBytes = 16 << 20
-	minCopyBytes   = 1 << 10
 	MinIdle        = 10 * time.Second // of delete_when_idle, so that a consumer has time to find another node
 
 	// A job can have MaxSteps entries of its own, and as many signals. Names, values and errors count for their sizes.
-	MaxSteps           = 1_000
-	MaxStepsBytes      = 1 << 20
-	MaxSignalsBytes    = 512 << 10
-	MaxStepBytes       = 256 << 10 // value of a step or a signal
-	MaxStepNameBytes   = 128
-	MaxChildren        = 500   // of a call
-	ownQueueFactor     = 1_000 // children can fill the queue of their parent to this many times its max_length
-	maxChildErrorBytes = 512
-	stepOverhead       = 256 // what an entry counts for the limits of responses and log entries, in addition to its size
+	MaxSteps         = 1_000
+	MaxStepsBytes    = 1 << 20
+	MaxSignalsBytes  = 512 << 10
+	MaxStepBytes     = 256 << 10 // value of a step or a signal
+	MaxStepNameBytes = 128
+	MaxChildren      = 500 // of a call
 
 	// MaxDeadLetterSteps is MaxSteps for a dead letter, whose handler needs room, too. It also has a quarter more bytes.
 	MaxDeadLetterSteps = MaxSteps + MaxSteps/10
@@ -116,19 +109,14 @@ const (
 	MaxWaits         = 100_000 // for jobs and sets, on all nodes together. The leader checks it
 
 	// MaxSets is the number of sets. Another one deletes the one that has ended first.
-	MaxSets         = 100_000
-	MaxSetBytes     = 16 << 10           // body and attributes of the message of a set
-	SetIdleTime     = 24 * time.Hour     // a set expires after this time without a new member or its seal
-	SetLifetime     = 7 * 24 * time.Hour // how long a set is listed after its end
-	maxSetsPerEntry = 100                // sets that end right after their last members. Timers end the others
+	MaxSets     = 100_000
+	MaxSetBytes = 16 << 10           // body and attributes of the message of a set
+	SetIdleTime = 24 * time.Hour     // a set expires after this time without a new member or its seal
+	SetLifetime = 7 * 24 * time.Hour // how long a set is listed after its end
 
-	// The audit trail keeps this many records, and each of them no longer than AuditLifetime. Equal requests within auditWindow
-	// share a record, if it is one of the last maxAuditRecent.
+	// The audit trail keeps this many records, and each of them no longer than AuditLifetime.
 	MaxAuditRecords = 100_000
 	AuditLifetime   = 400 * 24 * time.Hour
-	auditWindow     = time.Minute
-	maxAuditRecent  = 100
-	maxAuditJobs    = 100 // IDs in one record
 
 	AccessTokenLife  = 15 * time.Minute
 	RefreshTokenLife = 7 * 24 * time.Hour
@@ -158,30 +146,6 @@ const (
 
 	MaxIdempotencyKeyBytes = 128
 
-	// maxDuePerEntry is the number of timers that one log entry handles (see advance). A queue can use
-	// maxDuePerTurn of them before it is the turn of the next queue.
-	maxDuePerEntry = 1_000
-	maxDuePerTurn  = 100
-
-	// A job with more than maxStepsAtOnce entries leaves their removal to a timer, which counts once for each entriesPerTimer.
-	maxStepsAtOnce  = 32
-	entriesPerTimer = 10
-
-	// One log entry moves at most maxMoved messages with maxMovedBytes of contents to other queues, but
-	// always one. The entries of jobs that returns have to search count, too.
-	maxMoved      = 1_000
-	maxMovedBytes = 1 << 20
-
-	// maxExpiredBytes is the size of the contents that one log entry reads to find messages at the end of their retention.
-	maxExpiredBytes = 1 << 20
-
 	// MaxDeadLetterChain is the number of queues through which dead letters can pass.
 	MaxDeadLetterChain = 100
-
-	// maxFailures is the number of failures that are kept with a message. Only the newest one has
-	// more than maxOlderErrorBytes of its error.
-	maxFailures        = 10
-	maxOlderErrorBytes = 256
-	// maxFailuresBytes is what the failures of a delivery count for MaxReceiveBytes.
-	maxFailuresBytes = MaxErrorBytes + maxFailures*(maxOlderErrorBytes+MaxWorkerBytes)
 )

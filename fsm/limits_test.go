@@ -25,14 +25,14 @@ func TestLimits(t *testing.T) {
 	}{
 		{CodeTooManyQueues, MaxQueues, func(n int) { pad(state.queues, n) },
 			&fsmpb.Command{Op: &fsmpb.Command_CreateQueue{CreateQueue: &fsmpb.CreateQueue{Name: "one-more"}}}},
-		{CodeTooManyUsers, MaxUsers, func(n int) { pad(state.users, n) },
+		{CodeTooManyUsers, MaxUsers, func(n int) { pad(state.accounts.users, n) },
 			&fsmpb.Command{Op: &fsmpb.Command_RegisterUser{RegisterUser: &fsmpb.RegisterUser{Name: "one-more"}}}},
-		{CodeTooManyAPIKeys, MaxAPIKeys, func(n int) { pad(state.apiKeys, n) },
+		{CodeTooManyAPIKeys, MaxAPIKeys, func(n int) { pad(state.accounts.apiKeys, n) },
 			&fsmpb.Command{Op: &fsmpb.Command_CreateApiKey{CreateApiKey: &fsmpb.CreateAPIKey{Name: "one-more", Hash: hashOf("one-more")}}}},
 		{CodeTooManyJoinTokens, MaxJoinKeys, func(n int) {
-			state.keys = &fsmpb.Keys{}
+			state.accounts.keys = &fsmpb.Keys{}
 			for i := range n {
-				state.keys.JoinKeys = append(state.keys.JoinKeys, &fsmpb.JoinKey{Id: fmt.Sprint(i), Key: []byte("key")})
+				state.accounts.keys.JoinKeys = append(state.accounts.keys.JoinKeys, &fsmpb.JoinKey{Id: fmt.Sprint(i), Key: []byte("key")})
 			}
 		}, &fsmpb.Command{Op: &fsmpb.Command_PutJoinKey{PutJoinKey: &fsmpb.PutJoinKey{JoinKey: &fsmpb.JoinKey{Id: "one-more", Key: []byte("key")}}}}},
 		{CodeTooManyTasks, MaxTasks, func(n int) {
@@ -54,14 +54,14 @@ func TestLimits(t *testing.T) {
 			}
 		}, createSet("one-more", "q")},
 		{CodeTooManySchedules, MaxSchedules + MaxQueues, func(n int) {
-			state.schedules = slices.Repeat([]*fsmpb.Schedule{{Name: "of-a-customer"}}, n)
+			state.schedules.list = slices.Repeat([]*fsmpb.Schedule{{Name: "of-a-customer"}}, n)
 		}, &fsmpb.Command{Op: &fsmpb.Command_CreateSchedule{CreateSchedule: &fsmpb.CreateSchedule{
 			Schedule: &fsmpb.Schedule{Name: "q", Queue: "q", Message: &fsmpb.NewMessage{}},
 		}}}},
 		{CodeTooManySchedules, MaxSchedules, func(n int) {
-			state.schedules = make([]*fsmpb.Schedule, n)
+			state.schedules.list = make([]*fsmpb.Schedule, n)
 			for i := range n {
-				state.schedules[i] = &fsmpb.Schedule{Name: fmt.Sprintf("%05d", i)}
+				state.schedules.list[i] = &fsmpb.Schedule{Name: fmt.Sprintf("%05d", i)}
 			}
 		}, &fsmpb.Command{Op: &fsmpb.Command_CreateSchedule{CreateSchedule: &fsmpb.CreateSchedule{Schedule: &fsmpb.Schedule{Name: "one-more", Queue: "q", Message: &fsmpb.NewMessage{}}}}}},
 	} {

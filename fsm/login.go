@@ -26,11 +26,11 @@ func loginIndex(u *fsmpb.User, id uint64) int {
 // isLoggedIn reports whether the login of an access token still exists. A user whose password was just checked needs none.
 func isLoggedIn(u *fsmpb.User, login uint64) bool { return login == 0 || loginIndex(u, login) >= 0 }
 
-func (s *state) loginExpired(f *fsmpb.TokenFamily) bool {
+func (s *accounts) loginExpired(f *fsmpb.TokenFamily) bool {
 	return f.RotatedMs+RefreshTokenLife.Milliseconds() <= s.now
 }
 
-func (s *state) applyLogin(c *fsmpb.Login) *fsmpb.Result {
+func (s *accounts) applyLogin(c *fsmpb.Login) *fsmpb.Result {
 	u := s.userOf(c.User)
 	if u == nil {
 		return rejected(CodeUserChanged)
@@ -47,7 +47,7 @@ func (s *state) applyLogin(c *fsmpb.Login) *fsmpb.Result {
 	return loginResult(u, f.Id, f.Generation, f.RotatedMs)
 }
 
-func (s *state) applyRefreshToken(c *fsmpb.RefreshToken) *fsmpb.Result {
+func (s *accounts) applyRefreshToken(c *fsmpb.RefreshToken) *fsmpb.Result {
 	u := s.userIDs[c.User]
 	i := loginIndex(u, c.Family)
 	if i < 0 || s.loginExpired(u.Logins[i]) {
@@ -70,7 +70,7 @@ func (s *state) applyRefreshToken(c *fsmpb.RefreshToken) *fsmpb.Result {
 
 // applyLogout revokes a login by any of its refresh tokens. It succeeds if the login is already
 // revoked.
-func (s *state) applyLogout(c *fsmpb.Logout) *fsmpb.Result {
+func (s *accounts) applyLogout(c *fsmpb.Logout) *fsmpb.Result {
 	u := s.userIDs[c.User]
 	if i := loginIndex(u, c.Family); i >= 0 {
 		s.endLogin(u, i)
@@ -79,13 +79,13 @@ func (s *state) applyLogout(c *fsmpb.Logout) *fsmpb.Result {
 }
 
 // endLogin revokes a login with its refresh and access tokens.
-func (s *state) endLogin(u *fsmpb.User, i int) {
+func (s *accounts) endLogin(u *fsmpb.User, i int) {
 	u.Logins = slices.Delete(u.Logins, i, i+1)
 	s.saveUser(u)
 }
 
 // rotate creates the next generation. The previous one remains valid for RefreshGrace.
-func (s *state) rotate(f *fsmpb.TokenFamily) {
+func (s *accounts) rotate(f *fsmpb.TokenFamily) {
 	f.Generation++
 	f.RotatedMs = s.now
 	f.Recent = slices.DeleteFunc(f.Recent, func(r *fsmpb.Rotation) bool { return s.now-r.RotatedMs > RefreshGrace.Milliseconds() })

@@ -229,7 +229,7 @@ func (s *state) changeVisibility(by *caller, q *queue, c *fsmpb.VisibilityChange
 	} else {
 		s.enter(q, &m, leased, until)
 	}
-	if m.state == leased && m.isInterrupted(q) {
+	if m.state == leased && q.isInterrupted(&m) {
 		result.Interrupt = append(result.Interrupt, uint32(position))
 	}
 	if isSave := c.Step != nil || c.Try != nil; !isSave {

@@ -330,6 +330,6 @@ func (m *model) wantQuotas(t *rapid.T, f *FSM) {
 		finished += rec.FinishedBytes
 	}
 	if !want.Counting && (f.CanTrim(finished) || !f.CanTrim(finished-1)) {
-		t.Fatalf("%d bytes of finished jobs are published, the model has %d", f.finishedBytes.Load(), finished)
+		t.Fatalf("%d bytes of finished jobs are published, the model has %d", f.shared.finishedBytes.Load(), finished)
 	}
 }

@@ -92,7 +92,7 @@ func turnBefore(a, b store.Turn) bool {
 
 // turnOf returns the place of a group among those that can deliver, or false if it cannot. A limit of
 // leases does not count here, so that a new limit needs no new places.
-func (q *queue) turnOf(g *group) (store.Turn, bool) {
+func (q *queueRecord) turnOf(g *group) (store.Turn, bool) {
 	if g.rec.Ready == 0 || g.rec.Paused || g.rec.Waits || g.rec.Limited && g.at(0).priority <= MaxPriority || g.rec.Held > 0 && q.isFIFO() {
 		return store.Turn{}, false
 	}
@@ -188,7 +188,7 @@ func (s *state) firstTurn(q *queue, priority int8) store.Turn {
 }
 
 // room returns how many messages receives can lease now, if enough are ready and the rates allow it.
-func (q *queue) room() uint64 {
+func (q *queueRecord) room() uint64 {
 	settings := q.rec.Settings
 	if settings.GetPaused() != 0 || q.rec.Pause != nil {
 		return 0

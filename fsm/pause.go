@@ -27,7 +27,7 @@ func (s *state) room(q *queue) uint64 {
 // nextKeyExpiry returns when the next API key expires. A paused cluster needs a tick then, because queries use the time of the state.
 func (s *state) nextKeyExpiry() int64 {
 	next := int64(math.MaxInt64)
-	for _, k := range s.keyIDs { // the order does not change the minimum
+	for _, k := range s.accounts.keyIDs { // the order does not change the minimum
 		if k.ExpiresMs > s.now {
 			next = min(next, k.ExpiresMs)
 		}
@@ -45,7 +45,7 @@ func (s *state) applyPauseCluster(c *fsmpb.PauseCluster) *fsmpb.Result {
 }
 
 func (s *state) setPaused(paused bool) {
-	s.cluster.Paused, s.schedulesChanged = paused, true
+	s.cluster.Paused, s.schedules.changed = paused, true
 	s.saveCluster()
 	for _, id := range slices.Sorted(maps.Keys(s.byID)) {
 		if q := s.byID[id]; q.rec.Ready > 0 {
@@ -66,4 +66,4 @@ func (s *state) pauseTasks() {
 }
 
 // Paused reports whether the whole cluster is paused.
-func (f *FSM) Paused() bool { return f.paused.Load() }
+func (f *reader) Paused() bool { return f.shared.paused.Load() }

@@ -29,6 +29,9 @@ type queueNeeds struct {
 	quotas *quotas
 }
 
+// newQueueNeeds returns counts of 0.
+func newQueueNeeds() *queueNeeds { return &queueNeeds{counts: map[string][needKinds]int32{}} }
+
 // add changes a count. An empty name means no queue.
 func (all *queueNeeds) add(queue string, kind need, n int32) {
 	if queue == "" {

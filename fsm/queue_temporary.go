@@ -16,7 +16,7 @@ type TemporaryQueue struct {
 	Idle time.Duration
 }
 
-func (q *queue) isTemporary() bool { return q.rec.Settings.GetDeleteWhenIdleS() > 0 }
+func (q *queueRecord) isTemporary() bool { return q.rec.Settings.GetDeleteWhenIdleS() > 0 }
 
 func (s *state) listTemporary(q *queue) {
 	if q.isTemporary() {
@@ -63,4 +63,4 @@ func (f *FSM) TemporaryQueues() map[string]TemporaryQueue {
 }
 
 // HasLeases reports whether a queue has leased messages after the last batch.
-func (f *FSM) HasLeases(queue string) bool { return f.published(queue).leases.Load() }
+func (f *reader) HasLeases(queue string) bool { return f.shared.queue(queue).leases.Load() }

@@ -29,10 +29,10 @@ type quota struct {
 	scheduleBytes           int64        // the part of open that customer schedules have
 	trimmingUntilMS         atomic.Int64 // not stored, so no result may depend on it
 
-	queues     map[*queue]bool
-	restricted []*queue // those that are stalled or hold back new jobs
-	wasReached bool     // open jobs had max_bytes after the last command
-	changed    bool     // by the current command
+	queues     map[uint64]bool // by ID
+	restricted []uint64        // the IDs of those that are stalled or hold back new jobs
+	wasReached bool            // open jobs had max_bytes after the last command
+	changed    bool            // by the current command
 }
 
 type quotas struct {
@@ -72,7 +72,7 @@ func (all *quotas) countObjects(name string, kind need, n int32) {
 
 // add caches a record. The caller adds the result to sorted.
 func (all *quotas) add(rec *fsmpb.Quota) *quota {
-	t := &quota{queues: map[*queue]bool{}}
+	t := &quota{queues: map[uint64]bool{}}
 	t.rec.Store(rec)
 	all.byPrefix[rec.Prefix], all.byID[rec.Id] = t, t
 	return t
@@ -112,15 +112,15 @@ func (q *queue) assign(to *quota) {
 	}
 	if from := q.quota; from != nil {
 		count(from, -1)
-		delete(from.queues, q)
-		from.restricted = slices.DeleteFunc(from.restricted, func(other *queue) bool { return other == q })
+		delete(from.queues, q.rec.Id)
+		from.restricted = slices.DeleteFunc(from.restricted, func(id uint64) bool { return id == q.rec.Id })
 	}
 	q.published.quota.Store(to)
 	if q.quota = to; to != nil {
 		count(to, 1)
 		to.wasReached = to.isAt(forSends) // for load
-		if to.queues[q] = true; q.isRestricted() {
-			to.restricted = append(to.restricted, q)
+		if to.queues[q.rec.Id] = true; q.isRestricted() {
+			to.restricted = append(to.restricted, q.rec.Id)
 		}
 	}
 }

@@ -21,7 +21,7 @@ func (t *quota) isCrowded() bool {
 }
 
 // mayHold reports whether a hold helps. Children are never held back, because their parents wait.
-func (q *queue) mayHold(from uint64) bool {
+func (q *queueRecord) mayHold(from uint64) bool {
 	steps := q.rec.Steps
 	hasMany := steps.GetWaiting() > 0 && steps.Waiting+steps.Resuming+q.rec.Leased >= from
 	return q.quota.isCrowded() && hasMany && steps.GetChildren() == 0

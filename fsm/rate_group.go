@@ -15,7 +15,7 @@ const rated = fsmpb.MessageState(store.DueGroupRate)
 // reviewCost is how many timers the review of one group counts for. Many groups can be due at once, and must not delay others.
 const reviewCost = 4
 
-func (q *queue) groupRate() rate {
+func (q *queueRecord) groupRate() rate {
 	return perPeriod(q.rec.Settings, q.rec.Settings.GetMaxPerPeriodPerGroup())
 }
 
@@ -74,7 +74,7 @@ func (s *state) reviewGroup(q *queue, hash uint64, r *fsmpb.GroupRate) {
 	if len(r.Holders) > 0 {
 		due = earliest(due, s.now+keyRecheck.Milliseconds())
 	}
-	due = earliest(due, s.groupLineDue(q, r))
+	due = earliest(due, q.groupLineDue(r, s.now))
 	if limited != r.Limited {
 		if g := s.group(q, hash); g.rec.Ready+g.rec.Held > 0 {
 			g.rec.Limited = limited

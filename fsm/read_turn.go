@@ -25,7 +25,7 @@ func (t *readTurns) take(p *fsmpb.Principal) (end func()) {
 	}
 }
 
-func (f *FSM) turnsOf(q *fsmpb.Query) *readTurns {
+func (f *reader) turnsOf(q *fsmpb.Query) *readTurns {
 	if q.GetSearchJobs() != nil {
 		return &f.searches
 	}

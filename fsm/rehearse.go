@@ -27,7 +27,7 @@ func (f *FSM) Rehearse(ctx context.Context, fromMS, untilMS int64) (nowMS int64,
 		}
 	}
 	if f.Paused() { // the timers run when the pause ends
-		f.state.cluster.Paused, f.state.schedulesChanged = false, true
+		f.state.cluster.Paused, f.state.schedules.changed = false, true
 	}
 	tick := &fsmpb.Command{Op: &fsmpb.Command_Tick{Tick: &fsmpb.Tick{}}}
 	apply(tick)

@@ -48,7 +48,7 @@ func (f *FSM) Rewind(nowMS int64, next func(*fsmpb.Schedule) int64) {
 	r.records(&fsmpb.Set{})(store.SetsAfter(""))
 	r.records(&fsmpb.Quota{})(store.Quotas())
 	r.queues(next)
-	for _, id := range slices.Sorted(maps.Keys(s.scopes)) {
+	for _, id := range slices.Sorted(maps.Keys(s.results.scopes)) {
 		r.records(&fsmpb.StoredResults{})(store.Results(id))
 	}
 	for _, id := range slices.Sorted(maps.Keys(s.byID)) {

@@ -49,7 +49,7 @@ func TestRewind(t *testing.T) {
 	if after := d.recount(); after != before || d.fsm.Now() > right+1_000 {
 		t.Errorf("the state has %+v at %d, want %+v at %d", after, d.fsm.Now(), before, right)
 	}
-	for _, k := range d.fsm.state.apiKeys {
+	for _, k := range d.fsm.state.accounts.apiKeys {
 		if left := time.Duration(k.ExpiresMs-right) * time.Millisecond; (left - 24*time.Hour).Abs() > 10*time.Second {
 			t.Errorf("the API key %s expires in %s", k.Name, left)
 		}

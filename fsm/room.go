@@ -2,6 +2,9 @@ package fsm
 
 import "github.com/fastqueue/fastqueue/fsm/fsmpb"
 
+// ownQueueFactor lets children fill the queue of their parent to this many times its max_length.
+const ownQueueFactor = 1_000
+
 // fillFactor says how many times its max_length a kind of new jobs can fill a queue.
 type fillFactor uint64
 
@@ -18,7 +21,7 @@ const (
 	forOwnChildren fillFactor = ownQueueFactor
 )
 
-func (q *queue) capacity(f fillFactor) uint64 { return uint64(f) * q.rec.Settings.GetMaxLength() }
+func (q *queueRecord) capacity(f fillFactor) uint64 { return uint64(f) * q.rec.Settings.GetMaxLength() }
 
 // takes reports whether a queue can grow by count jobs.
 func (q *queue) takes(count uint64, f fillFactor) bool { return q.length()+count <= q.capacity(f) }

@@ -346,7 +346,7 @@ func (s *scenario) describe(r *fsmpb.QueryResult) string {
 // subject returns the subject of ID@GROUP,GROUP with the rules that the first issuer had at its first use, as on a stream.
 func (s *scenario) subject(name, id string, groups []string) *fsmpb.Principal {
 	if s.subjects[name] == nil {
-		issuer := s.fsm.issuers.Load().Issuers[0]
+		issuer := s.fsm.shared.issuers.Load().Issuers[0]
 		subject := &fsmpb.Subject{Issuer: issuer.Id, Id: id, Name: id}
 		for _, rule := range issuer.Rules {
 			if slices.Contains(groups, rule.Claims[0].Value) {

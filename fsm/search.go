@@ -11,6 +11,9 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
+// maxSearchWork limits one page of a search, in small records.
+const maxSearchWork = 250_000
+
 // A search merges the jobs of many queues by their numbers. A job keeps its number in every state
 // and queue, and each page reads one snapshot of all queues. So the cursor is just a number, and the
 // pages have each job once, whatever happens to the job between them.

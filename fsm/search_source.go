@@ -50,7 +50,7 @@ func jobsIn(q *fsmpb.Queue, f *fsmpb.MessageFilter) (n uint64) {
 		if list == finishedLine {
 			return q.Finished.GetCount()
 		}
-		n += *(&queue{rec: q}).counter(list)
+		n += *(&queueRecord{rec: q}).counter(list)
 	}
 	return n
 }

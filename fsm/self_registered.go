@@ -58,7 +58,7 @@ func (c *caller) mayOn(verb fsmpb.Verb, name string, selfRegistered bool) bool {
 }
 
 // MayLook reports whether a list of rights lets its owner see a queue, in the state of this node.
-func (f *FSM) MayLook(can []*fsmpb.Right, name string) bool {
+func (f *reader) MayLook(can []*fsmpb.Right, name string) bool {
 	if !IsSelfRegistered(can) {
 		return Allows(can, fsmpb.Verb_LOOK, name)
 	}

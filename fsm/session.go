@@ -53,7 +53,7 @@ type numberedCommand struct {
 
 // applyRegisterSession creates a session and replaces the previous one with the same index. A retry
 // has the same nonce and returns the same session.
-func (s *state) applyRegisterSession(c *fsmpb.RegisterSession) *fsmpb.Result {
+func (s *storedResults) applyRegisterSession(c *fsmpb.RegisterSession) *fsmpb.Result {
 	if _, ok := s.batch.Get(store.MemberKey(c.Member)); !ok || c.Index >= MaxSessionsPerMember {
 		return rejected(CodeNoSession)
 	}
@@ -66,40 +66,46 @@ func (s *state) applyRegisterSession(c *fsmpb.RegisterSession) *fsmpb.Result {
 }
 
 // endSessions deletes the sessions of a removed member.
-func (s *state) endSessions(member string) {
+func (s *storedResults) endSessions(member string) {
 	for index := range uint32(MaxSessionsPerMember) {
 		s.dropScope(s.sessions[sessionName{member, index}])
 	}
 }
 
-// applyOnce applies a command. A retry gets the stored result instead.
-func (s *state) applyOnce(place int, c *fsmpb.Command) *fsmpb.Result {
-	if c.Session == nil {
-		return s.applyCommand(c)
+// dropSessions deletes the sessions of all members.
+func (s *storedResults) dropSessions() {
+	for _, c := range s.scopes {
+		if c.session != nil {
+			s.dropScope(c)
+		}
 	}
-	number, scope := c.Session.Number, s.scopes[c.Session.Epoch]
+}
+
+// admit returns the scope of a numbered command that must be applied. For any other, it returns the
+// answer instead: the stored result, or a rejection.
+func (s *storedResults) admit(c *fsmpb.Session) (*scope, *fsmpb.Result) {
+	number, scope := c.Number, s.scopes[c.Epoch]
 	if scope == nil || scope.session == nil {
-		return rejected(CodeNoSession)
+		return nil, rejected(CodeNoSession)
 	}
-	s.closeNumbers(scope, c.Session.LowestOpen)
+	s.closeNumbers(scope, c.LowestOpen)
 	if a, ok := scope.session.answers[number]; ok {
-		return s.recall(a, fsmpb.Replayed_BY_SESSION)
+		return nil, s.recall(a, fsmpb.Replayed_BY_SESSION)
 	}
 	if number < scope.rec.Floor {
-		return rejected(CodeStale)
+		return nil, rejected(CodeStale)
 	}
-	result := s.applyCommand(c)
-	// Do not store the result of an empty receive. It changed nothing, and the leader may propose
-	// the command again when messages arrive.
-	if r := result.GetReceive(); r == nil || len(r.Deliveries) > 0 || len(r.DeleteErrors) > 0 {
-		scope.session.answers[number] = answer{fresh: result}
-		s.numbered = append(s.numbered, numberedCommand{place, scope, number})
-	}
-	return result
+	return scope, nil
+}
+
+// remember keeps the result of a numbered command for storeNumbered. place is its index in the entry.
+func (s *storedResults) remember(scope *scope, number uint64, place int, result *fsmpb.Result) {
+	scope.session.answers[number] = answer{fresh: result}
+	s.numbered = append(s.numbered, numberedCommand{place, scope, number})
 }
 
 // closeNumbers deletes the results of numbers that the node will not retry.
-func (s *state) closeNumbers(c *scope, lowestOpen uint64) {
+func (s *storedResults) closeNumbers(c *scope, lowestOpen uint64) {
 	if lowestOpen <= c.rec.Floor {
 		return
 	}
@@ -122,7 +128,7 @@ func (c *scope) forgetNumbers() {
 
 // storeNumbered stores the results of the numbered commands of an entry, in one record for each
 // session. It also ends the records of the entry's idempotency keys.
-func (s *state) storeNumbered(encoded [][]byte) {
+func (s *storedResults) storeNumbered(encoded [][]byte) {
 	s.closeKeyRecords()
 	for len(s.numbered) > 0 {
 		c := s.numbered[0].scope
@@ -176,7 +182,7 @@ func (c *scope) loadResults(r scanner) (err error) {
 }
 
 // recall returns a stored result and marks it as replayed.
-func (s *state) recall(a answer, how fsmpb.Replayed) *fsmpb.Result {
+func (s *storedResults) recall(a answer, how fsmpb.Replayed) *fsmpb.Result {
 	result := &fsmpb.Result{}
 	if a.fresh != nil {
 		result = proto.CloneOf(a.fresh)

@@ -8,8 +8,8 @@ import (
 )
 
 // BusyQueues returns the queues that have leased messages or can deliver one, in no order.
-func (f *FSM) BusyQueues() (names []string) {
-	for name, value := range f.queues.Load().Range {
+func (f *reader) BusyQueues() (names []string) {
+	for name, value := range f.shared.queues.Load().Range {
 		if q := value.(*published); q.leases.Load() || q.ready.Load() > 0 {
 			names = append(names, name.(string))
 		}
@@ -24,13 +24,13 @@ func (s *state) applyTick(c *fsmpb.Tick) *fsmpb.Result {
 		return &fsmpb.Result{}
 	}
 	end := s.now + min(c.SkipMs, MaxDelay.Milliseconds())
-	for _, id := range slices.Sorted(maps.Keys(s.userIDs)) {
-		for _, login := range s.userIDs[id].Logins {
-			if !s.loginExpired(login) {
+	for _, id := range slices.Sorted(maps.Keys(s.accounts.userIDs)) {
+		for _, login := range s.accounts.userIDs[id].Logins {
+			if !s.accounts.loginExpired(login) {
 				login.RotatedMs = max(login.RotatedMs, end)
 			}
 		}
-		s.saveUser(s.userIDs[id])
+		s.accounts.saveUser(s.accounts.userIDs[id])
 	}
 	for _, id := range slices.Sorted(maps.Keys(s.clients.byID)) {
 		session := s.clients.byID[id]

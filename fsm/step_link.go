@@ -178,7 +178,7 @@ func (s *state) release(link *fsmpb.Link, number uint64, hasRolledBack bool) {
 	}
 	switch q, m := s.locate(s.byID[link.Queue], number); {
 	case q == nil || m.source != "":
-	case m.child == openChild && (m.counted || m.isSaga() || m.isInterruptible(q)) && (m.began || m.state == leased):
+	case m.child == openChild && (m.counted || m.isSaga() || q.isInterruptible(&m)) && (m.began || m.state == leased):
 		if !m.began {
 			m.forbidRetry()
 		}

@@ -2,6 +2,9 @@ package fsm
 
 import "math/bits"
 
+// stepOverhead is what an entry counts for the limits of responses and log entries, in addition to its size.
+const stepOverhead = 256
+
 // workflow is the part of a message's state that only steps use. Nothing in it grows with the number of entries.
 type workflow struct {
 	began bool // it has saved a step or has waited, so it never expires

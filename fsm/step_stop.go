@@ -107,7 +107,7 @@ func (s *state) stopJob(q *queue, m *message, text string) {
 	m.catchesStop = m.catchesStop && m.state != dead
 	switch {
 	case s.rollBackIfDue(q, m):
-	case m.endsAtOnce(q):
+	case endsAtOnce(m, q):
 		s.finishStopped(q, m)
 	case !isFirst || m.state != delayed || !m.hasPendingStop() || m.waitsOn != noWait && !m.stoppable:
 		s.storeState(q, m)
@@ -145,7 +145,7 @@ func (s *state) hasFailedChild(q *queue, m *message) bool {
 // stops. That worker would pass the wait, although another one may have compensated already.
 // Likewise, a worker that knows no rollbacks would ship without a commit. An interrupted job is cancelled.
 func (s *state) holdsBack(q *queue, m *message, c *fsmpb.ReceiveMessage) bool {
-	if m.isInterrupted(q) { // a wait or a restart has passed its stop by
+	if q.isInterrupted(m) { // a wait or a restart has passed its stop by
 		s.finishStopped(q, m)
 		return true
 	}

@@ -78,7 +78,8 @@ func TestAnEntryDeletesALimitedNumberOfSteps(t *testing.T) {
 			left := func() int {
 				v := d.fsm.View()
 				defer v.Close()
-				return int(v.count(tableOf(store.StepKey(0, 0, 0)).lower, tableOf(store.StepKey(0, 0, 0)).upper))
+				table := store.StepKey(0, 0, 0)[0]
+				return int(v.count([]byte{table}, []byte{table + 1}))
 			}
 			for range 4 {
 				before := left()

@@ -76,7 +76,7 @@ func TestSessionDeletesOldestResults(t *testing.T) {
 		s.entry(commands...)
 	}
 	stored := s.ready()
-	kept := s.fsm.state.scopes[s.epochs[0]].session
+	kept := s.fsm.state.results.scopes[s.epochs[0]].session
 	if len(kept.answers) != MaxSessionResults {
 		t.Errorf("%d results are remembered, want %d", len(kept.answers), MaxSessionResults)
 	}
@@ -90,7 +90,7 @@ func TestSessionDeletesOldestResults(t *testing.T) {
 	}
 	reopened := openTestFSM(t, vfs.NewMem(), 1)
 	install(t, s.fsm, reopened)
-	if got := len(reopened.state.scopes[s.epochs[0]].session.answers); got != MaxSessionResults {
+	if got := len(reopened.state.results.scopes[s.epochs[0]].session.answers); got != MaxSessionResults {
 		t.Errorf("a replica that installed the state remembers %d results, want %d", got, MaxSessionResults)
 	}
 }
@@ -104,11 +104,11 @@ func TestStoredResultsExpire(t *testing.T) {
 		t.Errorf("the first is due %d ms from now, want 9 minutes", due-s.now)
 	}
 	s.run("tick 9m\n----\n")
-	if c := s.fsm.state.scopes[1]; c.rec.Next-c.rec.First != 1 {
+	if c := s.fsm.state.results.scopes[1]; c.rec.Next-c.rec.First != 1 {
 		t.Errorf("%d keys are remembered, want the one of the last minutes", c.rec.Next-c.rec.First)
 	}
 	s.run("tick 1m\n----\n")
-	if s.fsm.state.scopes[1] != nil || len(s.fsm.state.scopes[s.epochs[0]].session.answers) != 0 {
+	if s.fsm.state.results.scopes[1] != nil || len(s.fsm.state.results.scopes[s.epochs[0]].session.answers) != 0 {
 		t.Error("results are remembered beyond their time")
 	}
 	if due := s.fsm.NextDue(); due < s.now+3_600_000 {

@@ -22,7 +22,7 @@ type found struct {
 // FindMessages returns the next messages of a task in the order of their numbers, and how many there
 // are. The count is exact for the first step only. Unless all of them are returned, call it again later.
 // It reads a snapshot, which can take minutes if the filter needs the contents. It stops when ctx ends.
-func (f *FSM) FindMessages(ctx context.Context, t *fsmpb.Task) (numbers []uint64, count uint64) {
+func (f *reader) FindMessages(ctx context.Context, t *fsmpb.Task) (numbers []uint64, count uint64) {
 	v := f.View()
 	defer v.Close()
 	w := &found{page: page{v: v, queue: &fsmpb.Queue{Id: t.Queue}, query: &fsmpb.PeekMessages{Filter: t.Create.Filter}}, task: t, highest: t.End - 1}

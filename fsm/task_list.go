@@ -75,11 +75,11 @@ func (f *FSM) publishTasks() {
 	}
 	f.state.tasksChanged = false
 	running := slices.DeleteFunc(slices.Clone(f.state.tasks), func(t *fsmpb.Task) bool { return t.Status != fsmpb.TaskStatus_RUNNING })
-	f.running.Store(&running)
+	f.shared.running.Store(&running)
 }
 
 // RunningTasks returns the tasks that the leader must continue. Callers must not change them.
-func (f *FSM) RunningTasks() []*fsmpb.Task { return *f.running.Load() }
+func (f *reader) RunningTasks() []*fsmpb.Task { return *f.shared.running.Load() }
 
 // listTasks lists the tasks of one queue, or of all queues that the caller may look at.
 func (v *View) listTasks(by *caller, c *fsmpb.ListTasks) *fsmpb.QueryResult {

@@ -51,7 +51,7 @@ func (s *state) takeDue(d store.Due) bool {
 func (s *state) hasOwner(d store.Due) bool {
 	switch d.Kind {
 	case store.DueClock:
-		k := s.keyIDs[d.Owner]
+		k := s.accounts.keyIDs[d.Owner]
 		return k != nil && expiryDue(k) == d
 	case store.DueTask:
 		i, ok := s.taskIndex(d.Owner)
@@ -82,7 +82,7 @@ func (s *state) timerField(d store.Due) (field *int64) {
 			field = &t.rec.DueMs
 		}
 	case store.DueResult:
-		if c := s.scopes[d.Owner]; c != nil {
+		if c := s.results.scopes[d.Owner]; c != nil {
 			field = &c.rec.DueMs
 		}
 	case store.DueClient:
@@ -118,13 +118,13 @@ func (s *state) dropForgotten(d store.Due) {
 func (s *state) unschedule(q *queue, kind store.DueKind) { s.setTimer(q.due(kind), kind, q.rec.Id, 0) }
 
 // hasTimer reports whether the record of a queue has the part with the time of a timer.
-func (q *queue) hasTimer(kind store.DueKind) bool {
+func (q *queueRecord) hasTimer(kind store.DueKind) bool {
 	return (kind != store.DueFinished || q.rec.Finished != nil) && (kind != store.DueGroupRate || q.rec.GroupRates != nil) &&
 		(kind != store.DueNotices || q.rec.Notices != nil) && (kind != store.DueLabels || q.rec.Unindexed != nil)
 }
 
 // due returns when a timer of the queue expires; 0: there is none.
-func (q *queue) due(kind store.DueKind) *int64 {
+func (q *queueRecord) due(kind store.DueKind) *int64 {
 	switch kind {
 	case store.DueLeased:
 		return &q.rec.LeaseDueMs

@@ -40,6 +40,10 @@ func (t *topics) subscribersOf(topic string) (all []*fsmpb.Subscriber) {
 	return all
 }
 
+func (f *FSM) subscribers(topic string) []*fsmpb.Subscriber {
+	return f.topics.Load().subscribersOf(topic)
+}
+
 // listQueue adds a new or loaded queue to the lists of topics.
 func (s *state) listQueue(q *queue) {
 	s.relist(q, nil, q.rec.Settings.GetTopics())

@@ -47,9 +47,9 @@ func TestBacklogIsSearchedAgainOnlyAfterAnotherFailure(t *testing.T) {
 		w.finish(&fsmpb.Receipt{Number: r.Number})
 	}
 	w.expect("after the failing jobs are deleted", 0, false)
-	first := w.fsm.published("q").failing.Load()
+	first := w.fsm.shared.queue("q").failing.Load()
 	w.wait(time.Minute)
-	if w.expect("a minute later", 0, false); first == nil || w.fsm.published("q").failing.Load() != first {
+	if w.expect("a minute later", 0, false); first == nil || w.fsm.shared.queue("q").failing.Load() != first {
 		t.Error("the queue was not searched exactly once")
 	}
 	w.fail(w.take(1), 0)

@@ -28,13 +28,15 @@ func (v *queueVerifier) limiter() {
 		v.report("%s is a limiter, but stores messages", v.name)
 	}
 	var leased, ready uint64
-	for _, q := range l.members {
+	for _, q := range v.s.members[l.rec.Id] {
 		leased, ready = leased+q.rec.Leased, ready+q.rec.Ready
 	}
 	v.counts(v.name, "leased jobs of its members", rec.Limiter.Leased, leased)
 	v.counts(v.name, "ready jobs of its members", rec.Limiter.Ready, ready)
-	for _, t := range l.line() {
-		if q := v.s.byID[t.Member]; q == nil || q.limiter != l || l.line().ticketOf(t.Member) != t {
+	tickets := line(l.rec.Limiter.Line)
+	isMember := func(q *queueRecord) bool { return q == l || slices.Contains(v.s.members[l.rec.Id], q) }
+	for _, t := range tickets {
+		if q := v.s.byID[t.Member]; q == nil || !isMember(q) || tickets.ticketOf(t.Member) != t {
 			v.report("%s has a ticket for the ID %d, which is no member or has another one", v.name, t.Member)
 		}
 	}
@@ -42,7 +44,7 @@ func (v *queueVerifier) limiter() {
 		v.wakesBy(store.DueRate, due)
 	}
 	if due := rec.RateDueMs; due == 0 || due > v.s.now {
-		v.turns(l.line(), roomOfLimiter(rec, v.s.now))
+		v.turns(tickets, roomOfLimiter(rec, v.s.now))
 	}
 }
 
@@ -65,11 +67,11 @@ func (v *queueVerifier) lineOfGroup(hash uint64, r *fsmpb.GroupRate) {
 	if r.DueMs <= v.s.now || rec.GroupRates.GetReviewFrom() != 0 {
 		return
 	}
-	if v.s.groupLineDue(v.q, r) < r.DueMs {
+	if v.q.groupLineDue(r, v.s.now) < r.DueMs {
 		v.report("%s looks at the line of a group too late", v.name)
 	}
 	var leased uint64
-	for _, q := range l.members {
+	for _, q := range v.s.members[l.rec.Id] {
 		g := v.groupRecord(q.rec.Id, hash)
 		leased += g.Held - g.Delayed
 	}
@@ -86,16 +88,17 @@ func (v *verifier) groupRecord(queue, hash uint64) *fsmpb.Group {
 
 // waitingGroup checks that a limiter will end the wait of a group. That can be one that the queue has left.
 func (v *queueVerifier) waitingGroup(name string, g *group) {
-	hasTicket := func(l *queue) bool {
+	hasTicket := func(l *queueRecord) bool {
 		r := &fsmpb.GroupRate{}
 		value, _ := v.Get(store.GroupRateKey(l.rec.Id, g.hash))
 		return decode(value, r) == nil && waitsForTurn(line(r.Line).ticketOf(v.id))
 	}
-	if l := v.s.limiterNamed(v.q.rec.Settings.GetLimitedBy()); l != nil && hasTicket(l.q) {
+	if l := v.s.limiterNamed(v.q.rec.Settings.GetLimitedBy()); l != nil && hasTicket(l) {
 		return
 	}
-	isReleasing := func(l *queue) bool { return l.isLimiter() && l.rec.GroupRates.GetReviewFrom() != 0 }
-	if !slices.ContainsFunc(sortedIDs(v.s.byID, isReleasing), func(id uint64) bool { return hasTicket(v.s.byID[id]) }) {
+	isReleasing := func(l *queueRecord) bool { return l.isLimiter() && l.rec.GroupRates.GetReviewFrom() != 0 }
+	mayRelease := func(id uint64) bool { return isReleasing(v.s.byID[id]) && hasTicket(v.s.byID[id]) }
+	if !slices.ContainsFunc(keysInOrder(v.s.byID), mayRelease) {
 		v.report("%s waits for a limiter, but has no ticket", name)
 	}
 }

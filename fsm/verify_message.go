@@ -84,10 +84,10 @@ func (v *queueVerifier) unfinished(m *message) {
 		v.must(v.has(&v.reached.keys, key, takenKey{number: m.number}.encode()), m, "has lost its deduplication key")
 	}
 	v.replacement(m)
-	for _, t := range v.s.setsOf(m) {
+	for _, set := range v.s.setsOf(m) {
 		if m.state != dead {
 			v.members++
-			v.open[setInQueue{t.rec.Id, v.id}]++
+			v.open[setInQueue{set, v.id}]++
 		}
 	}
 }

@@ -91,18 +91,18 @@ func (v *verifier) callers() {
 			v.report("%s is stored under the wrong key", name)
 		}
 		v.hasID(name, k.Id)
-		if k.Owner != "" && v.s.users[k.Owner] == nil {
+		if k.Owner != "" && v.s.accounts.users[k.Owner] == nil {
 			v.report("%s belongs to the deleted user %s", name, k.Owner)
 		}
 		if k.ExpiresMs > v.s.now {
 			v.needsTimer(name, expiryDue(k))
 		}
 	})
-	for _, issuer := range v.s.issuers.Issuers {
+	for _, issuer := range v.s.accounts.issuers.Issuers {
 		v.hasID("the issuer "+issuer.Name, issuer.Id)
 	}
-	for _, id := range sortedKeys(v.s.clients.byID) {
-		name, c := fmt.Sprint("the client session ", id), v.s.clients.byID[id].rec
+	for _, id := range keysInOrder(v.s.clients) {
+		name, c := fmt.Sprint("the client session ", id), v.s.clients[id]
 		v.hasID(name, id)
 		v.needsTimer(name, store.Due{At: c.UntilMs + clientExpiryStep, Kind: store.DueClient, Owner: id})
 	}
@@ -116,28 +116,28 @@ func (v *verifier) cluster() {
 	switch {
 	case v.s.cluster == nil && members > 0:
 		v.report("the record of the cluster is missing")
-	case v.s.keys == nil && members > 0:
+	case v.s.accounts.keys == nil && members > 0:
 		v.report("the keys of the cluster are missing")
-	case v.s.admins == 0 && v.s.nextID > 1:
+	case v.s.accounts.admins == 0 && v.s.nextID > 1:
 		v.report("the cluster has no admin")
 	}
 }
 
 func (v *verifier) scopes() {
 	eachRecord(v, between(store.Scopes()), func(key []byte, rec *fsmpb.Scope) {
-		name, c := fmt.Sprint("the scope ", rec.Id), v.s.scopes[rec.Id]
+		name, c := fmt.Sprint("the scope ", rec.Id), v.s.results.scopes[rec.Id]
 		v.storedUnder(name, key, store.ScopeKey(rec.Id))
 		if c.session != nil {
 			v.hasID(name, rec.Id)
-			if _, ok := v.Get(store.MemberKey(rec.Member)); !ok && v.s.keys != nil {
+			if _, ok := v.Get(store.MemberKey(rec.Member)); !ok && v.s.accounts.keys != nil {
 				v.report("%s belongs to the removed member %s", name, rec.Member)
 			}
-		} else if rec.Id < firstSubjectID && v.s.userIDs[rec.Id] == nil && v.s.keyIDs[rec.Id] == nil {
+		} else if rec.Id < firstSubjectID && v.s.accounts.userIDs[rec.Id] == nil && v.s.accounts.keyIDs[rec.Id] == nil {
 			v.report("%s belongs to a deleted user or API key", name)
 		}
 		v.recordsTimer(name, store.Due{At: rec.DueMs, Kind: store.DueResult, Owner: rec.Id})
 		if bornMS := v.storedResults(name, c); !c.empty() || c.session == nil {
-			v.needsTimer(name, store.Due{At: v.s.endOf(c, bornMS), Kind: store.DueResult, Owner: rec.Id})
+			v.needsTimer(name, store.Due{At: v.s.results.endOf(c, bornMS), Kind: store.DueResult, Owner: rec.Id})
 		}
 	})
 }
@@ -188,7 +188,7 @@ func (v *verifier) isNamed(name string, scope, place uint64, r *fsmpb.StoredResu
 
 func (v *verifier) auditTrail() {
 	const name = "the audit trail"
-	t := &v.s.audit
+	t := v.s.audit
 	n := eachRecord(v, tableOf(store.AuditKey(0)), func(key []byte, r *fsmpb.AuditRecord) {
 		v.storedUnder("an audit record", key, store.AuditKey(r.Id))
 		if r.Id == t.first && t.length() > 1 {

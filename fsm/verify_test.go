@@ -198,8 +198,7 @@ func TestVerifyFindsDamageOfEveryRecord(t *testing.T) {
 			s.finds("of the deleted", records{key[:1] + "\x01" + key[2:]: value})
 		}
 	}
-	want := len(tablesOfQueues) + len(tablesOfScopes) + len(singleRecords) + len(otherTables)
-	if len(tables) != want || len(timers) != len(timerPurposes) {
+	if len(tables) != tableCount() || len(timers) != len(timerPurposes) {
 		t.Errorf("the state has only the tables %q and the timers %d", sortedKeys(tables), sortedKeys(timers))
 	}
 	s.finds("belongs to no table", records{"Z": {}})
@@ -376,7 +375,7 @@ func TestVerifyFindsWrongRecords(t *testing.T) {
 	})
 	findsEdits(s, store.TaskKey(s.tasks[1]), map[string]func(*fsmpb.Task){"deleted queue": func(t *fsmpb.Task) { t.Queue = 99 }})
 	findsEdits(s, store.UserKey("admin"), map[string]func(*fsmpb.User){"no admin": func(u *fsmpb.User) { u.Can = nil }})
-	findsEdits(s, store.APIKey(s.fsm.state.keyIDs[s.keys[0].Id].Hash), map[string]func(*fsmpb.APIKey){
+	findsEdits(s, store.APIKey(s.fsm.state.accounts.keyIDs[s.keys[0].Id].Hash), map[string]func(*fsmpb.APIKey){
 		"deleted user": func(k *fsmpb.APIKey) { k.Owner = "gone" },
 		"the ID 1,":    func(k *fsmpb.APIKey) { k.Id = 1 },
 		"the ID 99,":   func(k *fsmpb.APIKey) { k.Id = 99 },

@@ -34,8 +34,8 @@ func (v *verifier) ownersOfTimers() {
 			}
 		case isSecond:
 			v.report("the timer for %s with the ID %d exists twice", purpose, d.Owner)
-		case d.Before(v.s.due.end):
-			v.report("the timer for %s at %d never expires, because the search for timers begins at %d", purpose, d.At, v.s.due.end.At)
+		case d.Before(v.s.timersBegin):
+			v.report("the timer for %s at %d never expires, because the search for timers begins at %d", purpose, d.At, v.s.timersBegin.At)
 		default:
 			v.timers[name] = d.At
 		}

@@ -21,7 +21,7 @@ func ReadsMuch(q *fsmpb.Query) bool {
 
 // Query reads the committed state. The caller makes sure that this state is recent enough. Frequent
 // queries read single records and do not freeze the view.
-func (f *FSM) Query(q *fsmpb.Query) *fsmpb.QueryResult {
+func (f *reader) Query(q *fsmpb.Query) *fsmpb.QueryResult {
 	if ReadsMuch(q) {
 		defer f.turnsOf(q).take(q.Principal)()
 	}
@@ -35,7 +35,7 @@ func (v *View) query(q *fsmpb.Query) *fsmpb.QueryResult {
 	case *fsmpb.Query_GetUser:
 		u := v.User(op.GetUser.Name)
 		if u == nil {
-			return &fsmpb.QueryResult{Error: userNotFound()}
+			return &fsmpb.QueryResult{Error: reject(CodeUserNotFound)}
 		}
 		return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_User{User: u}}
 	case *fsmpb.Query_FindApiKey:
@@ -45,7 +45,7 @@ func (v *View) query(q *fsmpb.Query) *fsmpb.QueryResult {
 		}
 		return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_ApiKey{ApiKey: k}}
 	case *fsmpb.Query_ListIssuers:
-		return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_Issuers{Issuers: v.f.issuers.Load()}}
+		return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_Issuers{Issuers: v.f.shared.issuers.Load()}}
 	case *fsmpb.Query_GetKeys:
 		return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_Keys{Keys: v.Keys()}}
 	}

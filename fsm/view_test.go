@@ -22,7 +22,7 @@ func TestFrequentQueriesKeepRecentWritesInMemory(t *testing.T) {
 			if r := v.query(q); r.Error != nil || r.Value == nil {
 				t.Errorf("the query of %s returned %v", name, r)
 			}
-			if v.r != nil {
+			if v.isFrozen() {
 				t.Errorf("the query of %s has moved the write buffer to Pebble", name)
 			}
 			v.Close()

@@ -22,8 +22,8 @@ type Changes struct {
 // publishChanges reports the changes of a batch that is committed.
 func (f *FSM) publishChanges() {
 	if counts := &f.state.newOutput; *counts != (outputCounts{}) {
-		f.storedOutput.Add(counts.stored)
-		f.missingOutput.Add(counts.missing)
+		f.shared.storedOutput.Add(counts.stored)
+		f.shared.missingOutput.Add(counts.missing)
 		*counts = outputCounts{}
 	}
 	c := &f.state.changes
@@ -43,9 +43,12 @@ func SubjectOf(q *fsmpb.Query) Subject {
 }
 
 // Look runs a query that waits, and reports whether its wait is over.
-func (f *FSM) Look(q *fsmpb.Query) (result *fsmpb.QueryResult, isOver bool) {
+func (f *reader) Look(q *fsmpb.Query) (result *fsmpb.QueryResult, isOver bool) {
 	result = f.Query(q)
-	m := only(result.GetPeek().GetMessages())
+	var m *fsmpb.PeekedMessage
+	if found := result.GetPeek().GetMessages(); len(found) > 0 {
+		m = found[0]
+	}
 	switch {
 	case q.GetPeekMessages().GetForKey():
 		return result, result.Error.GetCode() != CodeKeyNotTaken && result.Error.GetCode() != CodeMessageNotFound

@@ -77,7 +77,7 @@ func (v *View) blocker(q *fsmpb.Queue, g *fsmpb.Group, m *message, job *fsmpb.Pe
 	reason := func(blocker string, untilMS int64, other uint64) *fsmpb.WaitReason {
 		return &fsmpb.WaitReason{Blocker: blocker, UntilMs: untilMS, Job: other}
 	}
-	limits, perGroup := &queue{rec: q}, q.Settings.GetMaxLeasedPerGroup()
+	limits, perGroup := &queueRecord{rec: q}, q.Settings.GetMaxLeasedPerGroup()
 	groupRate := get(v, store.GroupRateKey(q.Id, hashOfGroup(m.group)), &fsmpb.GroupRate{})
 	starts, nextStart := limits.allowed(v.now())
 	switch n := len(job.Failures); {
@@ -128,8 +128,8 @@ func (v *View) blocker(q *fsmpb.Queue, g *fsmpb.Group, m *message, job *fsmpb.Pe
 }
 
 // runsAloneNext reports whether the next delivery of a pushed job will have Alone, as in pushed.
-func (v *View) runsAloneNext(q *queue, m message, failures []*fsmpb.Failure) bool {
-	if m.attempts++; isLastAttempt(q, &m) {
+func (v *View) runsAloneNext(q *queueRecord, m message, failures []*fsmpb.Failure) bool {
+	if m.attempts++; q.isLastAttempt(&m) {
 		return m.unconfirmed && m.hasLostLease(failures)
 	}
 	tries := func() []*fsmpb.Try {

@@ -145,21 +145,21 @@ func checkUsers(t *testing.T, f *FSM) {
 	v := f.View()
 	defer v.Close()
 	count := func(lower, upper []byte) (n int) {
-		v.r.Scan(lower, upper, func(_, _ []byte) bool { n++; return true })
+		v.scan(lower, upper, func(_, _ []byte) bool { n++; return true })
 		return n
 	}
-	for name, u := range f.state.users {
+	for name, u := range f.state.accounts.users {
 		if !proto.Equal(v.User(name), u) {
 			t.Errorf("%s: the state has %v and the store %v", name, u, v.User(name))
 		}
 	}
-	for hash, k := range f.state.apiKeys {
-		if stored := get(v, store.APIKey([]byte(hash)), &fsmpb.APIKey{}); !proto.Equal(stored, k) || f.state.keyIDs[k.Id] != k {
+	for hash, k := range f.state.accounts.apiKeys {
+		if stored := get(v, store.APIKey([]byte(hash)), &fsmpb.APIKey{}); !proto.Equal(stored, k) || f.state.accounts.keyIDs[k.Id] != k {
 			t.Errorf("the state has the API key %v and the store %v", k, stored)
 		}
 	}
-	if all := count(store.APIKeys()); all != len(f.state.apiKeys) || all != len(f.state.keyIDs) {
-		t.Errorf("%d API keys in the store, %d and %d in the state", all, len(f.state.apiKeys), len(f.state.keyIDs))
+	if all := count(store.APIKeys()); all != len(f.state.accounts.apiKeys) || all != len(f.state.accounts.keyIDs) {
+		t.Errorf("%d API keys in the store, %d and %d in the state", all, len(f.state.accounts.apiKeys), len(f.state.accounts.keyIDs))
 	}
 }
 
