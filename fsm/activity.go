@@ -5,12 +5,10 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/fastqueue/fastqueue/fsm/history"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
 )
 
 // The state machine counts what happens in each queue for the history. These numbers are not stored, and no result depends on them.
-
-// History returns the samples of all queues that this node has taken.
-func (f *reader) History() *history.History { return f.history }
 
 // recordBatch moves the activity of the log entries up to an index to the history. After a restart, the
 // saved history can be ahead of the state, and then has that activity already.
@@ -23,10 +21,10 @@ func (f *FSM) recordBatch(index uint64, touched []*queue) {
 	}
 	f.History().Update(index, func() {
 		for _, q := range touched {
-			if f.state.byID[q.rec.Id] == q {
+			if f.state.byID[q.Rec.Id] == q {
 				f.record(q)
 			} else {
-				f.History().Forget(q.rec.Name)
+				f.History().Forget(q.Rec.Name)
 			}
 		}
 	})
@@ -36,7 +34,7 @@ func (f *FSM) recordBatch(index uint64, touched []*queue) {
 // begins a minute, or is the first that the saved history lacks. A node that catches up gets many
 // minutes in one batch.
 func (f *FSM) needsOwnSample(next *raft.Log) bool {
-	return next.Index == f.firstUnrecorded || next.Type == raft.LogCommand && timeOfEntry(next.Data)/60_000 > f.state.now/60_000
+	return next.Index == f.firstUnrecorded || next.Type == raft.LogCommand && timeOfEntry(next.Data)/60_000 > f.state.Now/60_000
 }
 
 // timeOfEntry returns Entry.now_ms without decoding the commands, or 0.
@@ -78,48 +76,48 @@ func (f *FSM) record(q *queue) {
 	if f.onActivity != nil {
 		f.onActivity(q)
 	}
-	states := history.States{Delayed: uint32(q.rec.Delayed), Ready: uint32(q.rec.Ready), Leased: uint32(q.rec.Leased), Dead: uint32(q.rec.Dead)}
-	f.History().Record(q.rec.Name, f.state.now, states, &q.activity)
+	states := history.States{Delayed: uint32(q.Rec.Delayed), Ready: uint32(q.Rec.Ready), Leased: uint32(q.Rec.Leased), Dead: uint32(q.Rec.Dead)}
+	f.History().Record(q.Rec.Name, f.state.Now, states, &q.activity)
 }
 
 // countSend counts a new message.
-func (s *state) countSend(q *queue, m *message) {
+func (s *state) countSend(q *queue, m *jobstate.Message) {
 	q.activity.Sent++
-	s.sendTimes.Add(m.number, s.now)
+	s.sendTimes.Add(m.Number, s.Now)
 }
 
 // countWait records how long a message was ready before a receive.
-func (s *state) countWait(q *queue, m *message) {
-	since := m.since
+func (s *state) countWait(q *queue, m *jobstate.Message) {
+	since := m.Since
 	if since == 0 {
-		since = s.sendTimes.Of(m.number)
+		since = s.sendTimes.Of(m.Number)
 	}
 	if since != 0 {
-		q.activity.Waited = append(q.activity.Waited, history.DurationOf(s.now-since))
+		q.activity.Waited = append(q.activity.Waited, history.DurationOf(s.Now-since))
 	}
 }
 
 // countEnd counts a deleted message or a failed attempt, and records how long the attempt took.
-func (s *state) countEnd(q *queue, m *message, counter *uint32) {
+func (s *state) countEnd(q *queue, m *jobstate.Message, counter *uint32) {
 	*counter++
-	if m.state == leased {
-		q.activity.Ran = append(q.activity.Ran, history.DurationOf(s.now-m.received))
+	if m.State == jobstate.Leased {
+		q.activity.Ran = append(q.activity.Ran, history.DurationOf(s.Now-m.Received))
 	}
 }
 
 // countDone counts a job that a worker has completed.
-func (s *state) countDone(q *queue, m *message) {
+func (s *state) countDone(q *queue, m *jobstate.Message) {
 	q.activity.Done++
 	q.activity.FailedRetries = 0
-	if m.received != 0 {
-		q.activity.RunMS += uint64(s.now - m.received)
+	if m.Received != 0 {
+		q.activity.RunMS += uint64(s.Now - m.Received)
 	}
 }
 
 // countFailure counts a failed attempt.
-func (s *state) countFailure(q *queue, m *message) {
+func (s *state) countFailure(q *queue, m *jobstate.Message) {
 	s.countEnd(q, m, &q.activity.Failed)
-	if m.attempts > 1 {
+	if m.Attempts > 1 {
 		q.activity.FailedRetries++
 	}
 }

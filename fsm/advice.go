@@ -3,24 +3,27 @@ package fsm
 import (
 	"cmp"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
 // adviseNewerJob warns if a retry revives a job whose key a newer job has used. A job that is not
 // in the index has no key, or still holds it.
-func (s *state) adviseNewerJob(q, to *queue, m *message) {
-	e, ok := s.indexEntryOf(q, m.number)
-	if _, _, isReservation := e.reservation(); !ok || isReservation || to.rec.Name != cmp.Or(m.source, q.rec.Name) {
+func (s *state) adviseNewerJob(q, to *queue, m *jobstate.Message) {
+	e, ok := s.indexEntryOf(q, m.Number)
+	if _, _, isReservation := e.Reservation(); !ok || isReservation || to.Rec.Name != cmp.Or(m.Source, q.Rec.Name) {
 		return
 	}
 	if s.keySuccessor(q, m) != 0 { // the newer job has not begun
 		return
 	}
-	value, _ := s.batch.Get(store.KeyKey(to.rec.Id, e.text))
-	holder, _ := decodeKey(value)
-	open := s.newestWithKey(to, indexEntry{e.text, false}, 0)
-	ended := s.newestWithKey(to, indexEntry{e.text, true}, 0)
-	if newest := max(holder.number, open, ended); newest > m.number {
-		s.warn(WarnNewerJobHasKey, MessageID(newest))
+	value, _ := s.Batch.Get(store.KeyKey(to.Rec.Id, e.Text))
+	holder, _ := jobstate.DecodeTakenKey(value)
+	open := s.newestWithKey(to, jobstate.IndexEntry{e.Text, false}, 0)
+	ended := s.newestWithKey(to, jobstate.IndexEntry{e.Text, true}, 0)
+	if newest := max(holder.Number, open, ended); newest > m.Number {
+		s.warn(errcode.WarnNewerJobHasKey, jobid.Format(newest))
 	}
 }

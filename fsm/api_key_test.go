@@ -6,6 +6,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -25,7 +26,7 @@ func TestAPIKeyExpiryNeedsATick(t *testing.T) {
 	}
 	s.now = expires
 	s.run("tick 0s\n----\n")
-	if r := s.fsm.Query(check); r.Error.GetCode() != CodeAPIKeyInvalid {
+	if r := s.fsm.Query(check); r.Error.GetCode() != errcode.APIKeyInvalid {
 		t.Errorf("an expired key: %v", r)
 	}
 	if got := s.fsm.NextDue(); got <= expires {
@@ -41,7 +42,7 @@ func TestAPIKeyExpiresInAPausedCluster(t *testing.T) {
 			t.Fatalf("%s expires at %d, and the next tick is due at %d", key, want, got)
 		}
 		s.tick("24h")
-		if got := s.command("check as=" + key); got != errorLine(reject(CodeAPIKeyInvalid)) {
+		if got := s.command("check as=" + key); got != errorLine(errcode.Reject(errcode.APIKeyInvalid)) {
 			t.Errorf("the expired key %s: %s", key, got)
 		}
 	}
@@ -54,9 +55,9 @@ func TestQueriesSeeChangedAPIKeysAtOnce(t *testing.T) {
 	check := &fsmpb.Query{Principal: s.principal("k1"), Op: &fsmpb.Query_CheckPrincipal{CheckPrincipal: right}}
 	for _, step := range [][2]string{
 		{"tick 1s", ""},
-		{"update-api-key k1 can=send:q", CodeForbidden},
+		{"update-api-key k1 can=send:q", errcode.Forbidden},
 		{"update-api-key k1 can=receive:q", ""},
-		{"delete-api-key k1", CodeAPIKeyInvalid},
+		{"delete-api-key k1", errcode.APIKeyInvalid},
 	} {
 		s.run(step[0] + "\n----\n")
 		install(t, s.fsm, other)

@@ -9,7 +9,10 @@ import (
 	"github.com/hashicorp/raft"
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
 )
 
 func TestAdvanceHandlesALimitedNumberOfTimers(t *testing.T) {
@@ -90,11 +93,11 @@ func TestRevokedTokensAreRejected(t *testing.T) {
 		r := s.apply(&fsmpb.Command{Principal: p, Op: &fsmpb.Command_CreateQueue{CreateQueue: &fsmpb.CreateQueue{Name: "q"}}})
 		return r.GetError().GetCode()
 	}
-	if got := send(nil); got != CodeUnauthenticated {
+	if got := send(nil); got != errcode.Unauthenticated {
 		t.Errorf("without a principal: %q", got)
 	}
 	s.run("change-password alice\n----\n")
-	if got := send(alice); got != CodeUnauthenticated {
+	if got := send(alice); got != errcode.Unauthenticated {
 		t.Errorf("after a change of the password: %q", got)
 	}
 	if got := send(s.user("alice")); got != "" {
@@ -104,43 +107,43 @@ func TestRevokedTokensAreRejected(t *testing.T) {
 
 func TestReceiptHandlesCannotBeGuessed(t *testing.T) {
 	r := &fsmpb.Receipt{Queue: 7, Number: 9, Delivery: 2}
-	handle := NewReceipts([]byte("key")).Encode(r)
-	got, ok := NewReceipts([]byte("key")).Decode(handle)
+	handle := jobid.NewReceipts([]byte("key")).Encode(r)
+	got, ok := jobid.NewReceipts([]byte("key")).Decode(handle)
 	if !ok || got.Queue != 7 || got.Number != 9 || got.Delivery != 2 {
 		t.Fatalf("decoded %v, %v", got, ok)
 	}
-	if _, ok := NewReceipts([]byte("another key")).Decode(handle); ok {
+	if _, ok := jobid.NewReceipts([]byte("another key")).Decode(handle); ok {
 		t.Error("a handle of another cluster is accepted")
 	}
 	for i := range handle {
 		b := []byte(handle)
 		b[i] ^= 1
-		if _, ok := NewReceipts([]byte("key")).Decode(string(b)); ok {
+		if _, ok := jobid.NewReceipts([]byte("key")).Decode(string(b)); ok {
 			t.Errorf("a handle with character %d changed is accepted", i)
 		}
 	}
-	if got := MessageID(0x123456789abcdef); got != "00000000-0000-0000-0123-456789abcdef" {
+	if got := jobid.Format(0x123456789abcdef); got != "00000000-0000-0000-0123-456789abcdef" {
 		t.Errorf("message id %s", got)
 	}
 }
 
 func FuzzDecodeReceipt(f *testing.F) {
-	f.Add(NewReceipts([]byte("key")).Encode(&fsmpb.Receipt{Queue: 1, Number: 2, Delivery: 3}))
+	f.Add(jobid.NewReceipts([]byte("key")).Encode(&fsmpb.Receipt{Queue: 1, Number: 2, Delivery: 3}))
 	f.Add("")
 	f.Fuzz(func(t *testing.T, handle string) {
-		if r, ok := NewReceipts([]byte("key")).Decode(handle); ok && NewReceipts([]byte("key")).Encode(r) != handle {
+		if r, ok := jobid.NewReceipts([]byte("key")).Decode(handle); ok && jobid.NewReceipts([]byte("key")).Encode(r) != handle {
 			t.Errorf("%q is another spelling of a handle", handle)
 		}
 	})
 }
 
 func FuzzDecodeMessageState(f *testing.F) {
-	m := message{state: leased, size: 1, at: 2, deliveries: 3, attempts: 4, first: 5, received: 6, worker: "w", failed: true}
-	f.Add(m.encode())
+	m := jobstate.Message{State: jobstate.Leased, Size: 1, At: 2, Deliveries: 3, Attempts: 4, First: 5, Received: 6, Worker: "w", Failed: true}
+	f.Add(m.Encode())
 	f.Add([]byte{})
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if d, ok := decodeMessage(7, b); ok {
-			if again, ok := decodeMessage(7, d.encode()); !ok || again != d {
+		if d, ok := jobstate.Decode(7, b); ok {
+			if again, ok := jobstate.Decode(7, d.Encode()); !ok || again != d {
 				t.Errorf("%x decodes to %+v and back to %+v", b, d, again)
 			}
 		}

@@ -4,8 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"google.golang.org/protobuf/reflect/protoreflect"
-
+	"github.com/fastqueue/fastqueue/fsm/audit"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -13,12 +12,12 @@ import (
 func (s *state) describeChanges(r *fsmpb.AuditRecord, c *fsmpb.Command) {
 	switch op := c.Op.(type) {
 	case *fsmpb.Command_UpdateQueue:
-		r.Changes = givenFields(op.UpdateQueue.ProtoReflect())
+		r.Changes = audit.GivenFields(op.UpdateQueue.ProtoReflect())
 	case *fsmpb.Command_UpdateTask:
-		r.Changes = givenFields(op.UpdateTask.ProtoReflect())
+		r.Changes = audit.GivenFields(op.UpdateTask.ProtoReflect())
 	case *fsmpb.Command_UpdateSchedule:
 		next := op.UpdateSchedule.Schedule
-		if old := s.schedules.storedSchedule(next.GetName()); old != nil && old.Paused != next.GetPaused() {
+		if old := s.schedules.Stored(next.GetName()); old != nil && old.Paused != next.GetPaused() {
 			r.Changes = []string{fmt.Sprint("paused=", next.GetPaused())}
 		}
 	}
@@ -28,40 +27,4 @@ func (s *state) describeChanges(r *fsmpb.AuditRecord, c *fsmpb.Command) {
 	case "paused=0", "paused=false", "lift_pauses=true", "paused=0 lift_pauses=true":
 		r.Action = strings.Replace(r.Action, "update", "resume", 1)
 	}
-}
-
-// givenFields returns the fields of an update after the first one, which is its target. Lists have
-// only their names, because tags can be long.
-func givenFields(update protoreflect.Message) (all []string) {
-	fields := update.Descriptor().Fields()
-	for i := 1; i < fields.Len(); i++ {
-		switch f := fields.Get(i); {
-		case !update.Has(f):
-		case f.IsList() || f.Message() != nil:
-			all = append(all, string(f.Name()))
-		default:
-			all = append(all, fmt.Sprint(strings.TrimSuffix(string(f.Name()), "_s"), "=", update.Get(f).Interface()))
-		}
-	}
-	return all
-}
-
-// changedJobs returns the jobs that a command has named by their numbers, without those that were rejected.
-func changedJobs(c *fsmpb.Command, r *fsmpb.Result) (jobs []uint64) {
-	add := func(job *fsmpb.Receipt, err *fsmpb.Error) {
-		if job.GetNumber() != 0 && err.GetCode() == "" && len(jobs) < maxAuditJobs {
-			jobs = append(jobs, job.Number)
-		}
-	}
-	add(c.GetSignalMessage().GetJob(), r.Error)
-	for i, err := range r.GetDelete().GetErrors() {
-		add(c.GetDeleteMessage().Receipts[i], err)
-	}
-	for i, err := range r.GetReceive().GetDeleteErrors() {
-		add(c.GetReceiveMessage().Delete[i], err)
-	}
-	for i, m := range r.GetReturn().GetMessages() {
-		add(c.GetReturnMessage().Returns[i].Receipt, m.Error)
-	}
-	return jobs
 }

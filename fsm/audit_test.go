@@ -7,7 +7,10 @@ import (
 
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"github.com/fastqueue/fastqueue/fsm/audit"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // normalWork lists the commands without a record in the audit trail. A few of them have one if they name messages by ID or
@@ -20,7 +23,7 @@ var normalWork = []protoreflect.Name{
 }
 
 // TestEveryAdministrativeCommandIsAudited sends each command of the protobuf file without the rights for it. If this test fails
-// for a new command, add a line to auditAction.
+// for a new command, add a line to audit.Action.
 func TestEveryAdministrativeCommandIsAudited(t *testing.T) {
 	op := (&fsmpb.Command{}).ProtoReflect().Descriptor().Oneofs().ByName("op")
 	for i := range op.Fields().Len() {
@@ -28,7 +31,7 @@ func TestEveryAdministrativeCommandIsAudited(t *testing.T) {
 		t.Run(string(field.Name()), func(t *testing.T) {
 			c := &fsmpb.Command{}
 			c.ProtoReflect().Set(field, c.ProtoReflect().NewField(field))
-			if got, want := IsAudited(c), !slices.Contains(normalWork, field.Name()); got != want {
+			if got, want := audit.IsAudited(c), !slices.Contains(normalWork, field.Name()); got != want {
 				t.Fatalf("recorded: %v, want %v", got, want)
 			}
 			s := newScenario(t)
@@ -36,7 +39,7 @@ func TestEveryAdministrativeCommandIsAudited(t *testing.T) {
 			c.Principal = s.user("ada")
 			result := s.apply(c)
 			needed := result.GetError().GetMissing().GetVerb()
-			if (needed == fsmpb.Verb_MANAGE || needed == fsmpb.Verb_ADMIN) && result.Audit.GetError() != CodeForbidden {
+			if (needed == fsmpb.Verb_MANAGE || needed == fsmpb.Verb_ADMIN) && result.Audit.GetError() != errcode.Forbidden {
 				t.Errorf("the command needs %v, and its record is %v", needed, result.Audit)
 			}
 		})
@@ -63,13 +66,13 @@ func TestAuditTrailHasALimit(t *testing.T) {
 	for i := range 1_000 {
 		purges = append(purges, &fsmpb.Command{Op: &fsmpb.Command_PurgeQueue{PurgeQueue: &fsmpb.PurgeQueue{Name: fmt.Sprint(i)}}})
 	}
-	for range MaxAuditRecords / len(purges) {
+	for range limits.MaxAuditRecords / len(purges) {
 		d.apply(purges...)
 	}
 	records := d.fsm.Query(&fsmpb.Query{
-		Principal: &fsmpb.Principal{Name: "admin", User: 1, Version: 1}, Op: &fsmpb.Query_ListAudit{ListAudit: &fsmpb.ListAudit{Limit: 2 * MaxAuditRecords}},
+		Principal: &fsmpb.Principal{Name: "admin", User: 1, Version: 1}, Op: &fsmpb.Query_ListAudit{ListAudit: &fsmpb.ListAudit{Limit: 2 * limits.MaxAuditRecords}},
 	}).GetAudit().GetRecords()
-	if len(records) != MaxAuditRecords || records[0].Id != 2 { // the first one was that of the new cluster
+	if len(records) != limits.MaxAuditRecords || records[0].Id != 2 { // the first one was that of the new cluster
 		t.Errorf("the trail has %d records, from %v", len(records), records[0])
 	}
 }

@@ -6,6 +6,9 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
+	"github.com/fastqueue/fastqueue/fsm/limits"
+	"github.com/fastqueue/fastqueue/fsm/query"
 )
 
 var restoreTime = time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
@@ -18,7 +21,7 @@ func TestRestoresSkipTheIDsOfOtherClusters(t *testing.T) {
 	}{
 		"first restore":     {7, 1 << 53, restoreTime},
 		"just restored":     {afterRestore(7, restoreTime.Add(-time.Second)), 1 << 53, restoreTime},
-		"migrated":          {afterMigrated + 7, afterMigrated + 1<<53, restoreTime},
+		"migrated":          {jobid.AfterMigrated + 7, jobid.AfterMigrated + 1<<53, restoreTime},
 		"clock was ahead":   {afterRestore(7, restoreTime.AddDate(10, 0, 0)), 1 << 53, restoreTime},
 		"clock was not set": {7, 1 << 53, time.UnixMilli(1)},
 	} {
@@ -66,7 +69,7 @@ func (d *driver) restoredWith(paused bool) *driver {
 	return r
 }
 
-func (d *driver) recount() Contents {
+func (d *driver) recount() query.Contents {
 	d.tb.Helper()
 	checkState(d.tb, d.fsm)
 	v := d.fsm.View()
@@ -85,7 +88,7 @@ func TestRestoredStates(t *testing.T) {
 	session := &fsmpb.Command{Op: &fsmpb.Command_RegisterSession{RegisterSession: &fsmpb.RegisterSession{Member: "n", Nonce: "x"}}}
 	d.apply(createQueue("jobs"), login, session, send("jobs", 5), receive("jobs", 2))
 	before := d.recount()
-	if want := (Contents{Users: 1, Queues: 1, Ready: 3, Leased: 2}); before != want {
+	if want := (query.Contents{Users: 1, Queues: 1, Ready: 3, Leased: 2}); before != want {
 		t.Errorf("the state has %+v, want %+v", before, want)
 	}
 
@@ -108,8 +111,8 @@ func TestRestoredStates(t *testing.T) {
 		t.Errorf("admin has the logins %v", u.Logins)
 	}
 	v.Close()
-	if len(r.fsm.state.results.sessions) != 0 {
-		t.Errorf("the state has the sessions %v", r.fsm.state.results.sessions)
+	if len(r.fsm.state.results.Sessions) != 0 {
+		t.Errorf("the state has the sessions %v", r.fsm.state.results.Sessions)
 	}
 
 	r.now += time.Minute.Milliseconds() // the leases have expired
@@ -123,7 +126,7 @@ func TestRestoredStatesHaveResultsAndSets(t *testing.T) {
 	d := newDriver(t, t.TempDir())
 	defer d.close()
 	d.apply(keepingQueue("jobs", 60), createQueue("end"), createSet("s", "end"), sendMembers("jobs", "s", 2), sealSet("s"))
-	result := strings.Repeat("r", MaxResultBytes)
+	result := strings.Repeat("r", limits.MaxResultBytes)
 	d.apply(finishReceived("jobs", d.apply(receive("jobs", 1))[0], result))
 
 	r := d.restored()
@@ -141,7 +144,7 @@ func TestRestoredStatesHaveResultsAndSets(t *testing.T) {
 	}
 
 	q := r.fsm.state.queues["jobs"]
-	q.rec.Finished.Count, q.rec.Finished.Notes = 3, 1
+	q.Rec.Finished.Count, q.Rec.Finished.Notes = 3, 1
 	r.fsm.state.touch(q)
 	r.apply()
 	v := r.fsm.View()
@@ -155,7 +158,7 @@ func TestRecountFindsWrongCounters(t *testing.T) {
 	d := newDriver(t, t.TempDir())
 	defer d.close()
 	d.apply(createQueue("jobs"), send("jobs", 2))
-	d.fsm.state.queues["jobs"].rec.Ready++
+	d.fsm.state.queues["jobs"].Rec.Ready++
 	d.fsm.state.touch(d.fsm.state.queues["jobs"])
 	d.apply(&fsmpb.Command{Op: &fsmpb.Command_Tick{Tick: &fsmpb.Tick{}}})
 	v := d.fsm.View()

@@ -70,7 +70,7 @@ func (l applyLoad) measure(b *testing.B) {
 	b.ReportMetric(float64(l.applied)/jobs, "loop-ns/job")
 	b.ReportMetric(float64(cpuTime(b)-before)/jobs, "process-ns/job")
 	b.ReportMetric(l.longest.Seconds()*1e3, "max-ms/entry")
-	q := l.d.fsm.state.queues["q"].rec
+	q := l.d.fsm.state.queues["q"].Rec
 	if q.Ready > 0 || !l.once && q.Keys > uint64(l.windowS+2)*10_000 || q.Finished.GetCount() != l.maxFinished {
 		b.Errorf("the queue is not in a steady state: %v", q)
 	}
@@ -84,7 +84,7 @@ func (l *applyLoad) second(b *testing.B) {
 		took := threadTime(b) - before
 		l.applied, l.longest = l.applied+took, max(l.longest, took)
 		l.running = receiptsOf(results[2].GetReceive())
-		if leases := l.d.fsm.state.queues["q"].rec.Leased; leases != applyLoadJobs {
+		if leases := l.d.fsm.state.queues["q"].Rec.Leased; leases != applyLoadJobs {
 			b.Fatalf("%d jobs are leased after %v", leases, results)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 var benchFinished = flag.Int("finished", 100_000, "finished jobs in BenchmarkExpiryOfFinished")
@@ -19,7 +20,7 @@ func BenchmarkResults(b *testing.B) {
 	for _, kind := range []struct {
 		name, set, result string
 		keepS             uint32
-	}{{name: "plain"}, {name: "kept", result: benchResult, keepS: uint32(MaxKeep / time.Second)}, {name: "member", set: "s"}} {
+	}{{name: "plain"}, {name: "kept", result: benchResult, keepS: uint32(limits.MaxKeep / time.Second)}, {name: "member", set: "s"}} {
 		b.Run(kind.name, func(b *testing.B) {
 			d := newDriver(b, b.TempDir())
 			b.Cleanup(d.close)
@@ -107,7 +108,7 @@ func (d *driver) expireFinished(b *testing.B) {
 			d.apply()
 			longest = max(longest, time.Since(began))
 			for i, name := range queues {
-				if waiting[i] && d.fsm.state.queues[name].rec.Leased == 0 {
+				if waiting[i] && d.fsm.state.queues[name].Rec.Leased == 0 {
 					waiting[i], lateEntries[i], late[i] = false, max(lateEntries[i], entries), max(late[i], time.Since(due))
 				}
 			}

@@ -35,7 +35,7 @@ func openPausedGroups(b *testing.B, groups int) *driver {
 		}
 		d.apply(returnJobs("q", returns...))
 	}
-	if paused := d.fsm.state.queues["q"].rec.PausedReady; paused != uint64(groups) {
+	if paused := d.fsm.state.queues["q"].Rec.PausedReady; paused != uint64(groups) {
 		b.Fatalf("%d of %d jobs are paused", paused, groups)
 	}
 	return d

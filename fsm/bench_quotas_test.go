@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/queuestate"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 var olderMessages = flag.Int("older-messages", 100_000, "how many messages BenchmarkCountOlderMessages stores")
@@ -48,13 +50,13 @@ func BenchmarkCountOlderMessages(b *testing.B) {
 		forgetCounts(d.fsm)
 		d.index++
 		for ; d.fsm.Quotas().Counting; entries++ {
-			d.now += countPauseMS
+			d.now += queuestate.CountPauseMS
 			start := time.Now()
 			d.apply(tick())
 			took := time.Since(start)
 			longest, total = max(longest, took), total+took
 		}
-		if got := d.fsm.state.queues["q"].rec.OpenBytes; got != int64(*olderMessages)*(JobOverhead+256) {
+		if got := d.fsm.state.queues["q"].Rec.OpenBytes; got != int64(*olderMessages)*(limits.JobOverhead+256) {
 			b.Fatalf("%d bytes were counted", got)
 		}
 		d.close()

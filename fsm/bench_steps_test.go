@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
@@ -52,7 +53,7 @@ func (d *driver) delayJobs(jobs int, wait *fsmpb.Wait) {
 		}
 		d.apply(returnJobs("q", all...))
 	}
-	if q := d.fsm.state.queues["q"].rec; q.Delayed != uint64(jobs) || wait != nil && q.Steps.Waiting != q.Delayed {
+	if q := d.fsm.state.queues["q"].Rec; q.Delayed != uint64(jobs) || wait != nil && q.Steps.Waiting != q.Delayed {
 		d.tb.Fatalf("the queue is %v", q)
 	}
 }
@@ -60,7 +61,7 @@ func (d *driver) delayJobs(jobs int, wait *fsmpb.Wait) {
 // BenchmarkStep measures the 50 steps with which jobs reach 100 or 1,000 steps. Each entry saves one step of each of 32 jobs.
 func BenchmarkStep(b *testing.B) {
 	const jobs, measured = 32, 50
-	for _, steps := range []int{100, MaxSteps} {
+	for _, steps := range []int{100, limits.MaxSteps} {
 		b.Run(fmt.Sprint(steps), func(b *testing.B) {
 			d := newDriver(b, b.TempDir())
 			b.Cleanup(d.close)

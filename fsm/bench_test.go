@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/rights"
 )
 
 // openBench opens a state machine whose queue q has ready messages.
@@ -85,7 +86,7 @@ func BenchmarkPrincipal(b *testing.B) {
 	for i := range 1_000 {
 		hash := hashOf(fmt.Sprint("key", i))
 		q.apply(&fsmpb.Command{Op: &fsmpb.Command_CreateApiKey{CreateApiKey: &fsmpb.CreateAPIKey{
-			Name: "k", Hash: hash, Can: []*fsmpb.Right{{Verb: fsmpb.Verb_SEND, Pattern: AnyQueue}},
+			Name: "k", Hash: hash, Can: []*fsmpb.Right{{Verb: fsmpb.Verb_SEND, Pattern: rights.AnyQueue}},
 		}}})
 		keys = append(keys, &fsmpb.Principal{ApiKey: hash})
 	}

@@ -48,7 +48,7 @@ func BenchmarkTopic(b *testing.B) {
 		}
 	}
 	sends := b.N * entries * len(commands[0])
-	if got := d.fsm.state.queues["q0"].rec.Ready; got != uint64(2*sends) {
+	if got := d.fsm.state.queues["q0"].Rec.Ready; got != uint64(2*sends) {
 		b.Fatalf("a subscriber has %d messages, want %d", got, 2*sends)
 	}
 	b.ReportMetric(float64(spent[0])/float64(sends), "cpu-ns/publish")

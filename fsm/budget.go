@@ -1,6 +1,11 @@
 package fsm
 
-import "github.com/fastqueue/fastqueue/fsm/store"
+import (
+	"github.com/fastqueue/fastqueue/fsm/internal/idempotency"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
+	"github.com/fastqueue/fastqueue/fsm/limits"
+	"github.com/fastqueue/fastqueue/fsm/store"
+)
 
 const (
 	// maxDuePerEntry is the number of timers that one log entry handles (see advance). A queue can use
@@ -44,18 +49,18 @@ type budgets struct {
 	copiesBytes, subscribers              int
 	stepsAtOnce                           int
 
-	resultBudgets
+	idempotency.Budgets
 }
 
 var defaultBudgets = budgets{
 	duePerEntry: maxDuePerEntry, duePerTurn: maxDuePerTurn, setsPerEntry: maxSetsPerEntry,
 	moved: maxMoved, movedBytes: maxMovedBytes,
-	expiredBytes: maxExpiredBytes, taskBytes: MaxTaskBytes, receiveBytes: MaxReceiveBytes,
-	singleDeletes: maxSingleDeletes, firstOfGroup: maxFirst,
-	recordKeys: maxRecordKeys, recordBytes: maxRecordBytes, indexedKeys: MaxIndexedKeys,
-	sessionResults: MaxSessionResults, callerKeys: MaxIdempotencyKeys, sets: MaxSets,
-	copiesBytes: MaxCopiesBytes, subscribers: MaxSubscribers,
-	steps: MaxSteps, stepsBytes: MaxStepsBytes, signalsBytes: MaxSignalsBytes, stepsAtOnce: maxStepsAtOnce,
+	expiredBytes: maxExpiredBytes, taskBytes: limits.MaxTaskBytes, receiveBytes: limits.MaxReceiveBytes,
+	SingleDeletes: maxSingleDeletes, firstOfGroup: jobstate.MaxFirst,
+	RecordKeys: idempotency.MaxRecordKeys, RecordBytes: idempotency.MaxRecordBytes, IndexedKeys: limits.MaxIndexedKeys,
+	SessionResults: limits.MaxSessionResults, CallerKeys: limits.MaxIdempotencyKeys, sets: limits.MaxSets,
+	copiesBytes: limits.MaxCopiesBytes, subscribers: limits.MaxSubscribers,
+	steps: limits.MaxSteps, stepsBytes: limits.MaxStepsBytes, signalsBytes: limits.MaxSignalsBytes, stepsAtOnce: maxStepsAtOnce,
 }
 
 // caches are the sizes that change neither a result nor a record, so they can differ between replicas.

@@ -5,15 +5,16 @@ import (
 	"errors"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
+	"github.com/fastqueue/fastqueue/fsm/internal/queuestate"
+	"github.com/fastqueue/fastqueue/fsm/internal/txn"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
 // A backup from below bytesLevel has no counts of bytes. After its restore, a timer reads all jobs in
 // the order of their keys, within the budget of each log entry. Commands count only the jobs that it
 // has passed, so each job counts once, however it changes or moves in the meantime.
-
-// countPauseMS leaves most of the time to the commands of clients.
-const countPauseMS = 10
 
 func (s *state) beginCount() {
 	first, _ := store.AllMessages()
@@ -28,11 +29,11 @@ func (s *state) hasPassed(queue, number uint64) bool {
 // countFrom lets the timer continue at the key of a message. nil ends the count.
 func (s *state) countFrom(key []byte) {
 	if s.uncounted = key; key == nil {
-		s.batch.Delete(store.UncountedKey())
+		s.Batch.Delete(store.UncountedKey())
 		return
 	}
-	s.batch.Set(store.UncountedKey(), key)
-	s.addDue(store.Due{At: s.now + countPauseMS, Kind: store.DueCount})
+	s.Batch.Set(store.UncountedKey(), key)
+	s.addDue(store.Due{At: s.Now + queuestate.CountPauseMS, Kind: store.DueCount})
 }
 
 // countDue counts the next jobs. A large content or result counts as several timers.
@@ -40,40 +41,40 @@ func (s *state) countDue() (handled int) {
 	var items [][2][]byte // for timelines, so that no removal has to read a large result
 	var next []byte
 	_, upper := store.AllMessages()
-	s.batch.Scan(s.uncounted, upper, func(key, value []byte) bool {
+	s.Batch.Scan(s.uncounted, upper, func(key, value []byte) bool {
 		if handled >= s.budget.duePerEntry {
 			next = bytes.Clone(key)
 			return false
 		}
 		q, content := s.byID[store.MessageQueue(key)], &fsmpb.Message{}
-		s.decode(key, value, content)
+		s.Decode(key, value, content)
 		m, _ := s.storedOrFinished(q, store.Number(key))
-		m.size = uint32(len(content.Content)) // it may have no state
-		size := m.openBytes()
-		if m.state > dead {
-			size = readFinishedBytes(s.batch, q.rec.Id, &m)
+		m.Size = uint32(len(content.Content)) // it may have no state
+		size := m.OpenBytes()
+		if m.State > jobstate.Dead {
+			size = jobstate.ReadFinishedBytes(s.Batch, q.Rec.Id, &m)
 			s.addBytes(q, 0, size)
 		} else {
 			s.addBytes(q, size, 0)
 		}
-		if j := m.finishedJob(); j.flags&largeResult != 0 {
-			j.bytes = uint32(size)
-			for _, line := range j.lines() {
-				items = append(items, [2][]byte{j.key(q.rec.Id, line), j.value()})
+		if j := m.FinishedJob(); j.Flags&jobstate.LargeResult != 0 {
+			j.Bytes = uint32(size)
+			for _, line := range j.Lines() {
+				items = append(items, [2][]byte{j.Key(q.Rec.Id, line), j.Value()})
 			}
 		}
-		read := int(size) - JobOverhead - m.stepWeight()
+		read := int(size) - limits.JobOverhead - m.StepWeight()
 		handled += 1 + read*s.budget.duePerEntry/s.budget.expiredBytes
 		return true
 	})
 	for _, item := range items {
-		s.batch.Set(item[0], item[1])
+		s.Batch.Set(item[0], item[1])
 	}
 	s.countFrom(next)
 	return max(1, handled)
 }
 
-func (s *state) loadUncounted(r scanner) error {
+func (s *state) loadUncounted(r txn.Scanner) error {
 	key, ok := r.Get(store.UncountedKey())
 	if first, _ := store.AllMessages(); ok && (len(key) != len(first) || key[0] != first[0]) {
 		return errors.New("the record of the first uncounted job is damaged")

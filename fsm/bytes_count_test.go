@@ -10,7 +10,7 @@ import (
 func forgetCounts(f *FSM) {
 	editState(f, func(s *state) {
 		for _, q := range s.byID {
-			s.addBytes(q, -q.rec.OpenBytes, -q.rec.FinishedBytes)
+			s.addBytes(q, -q.Rec.OpenBytes, -q.Rec.FinishedBytes)
 		}
 		s.cluster.Level = bytesLevel - 1
 		s.raise(MaxLevel)

@@ -7,20 +7,23 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/fastqueue/fastqueue/fsm/access"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/codec"
+	"github.com/fastqueue/fastqueue/fsm/internal/idempotency"
+	"github.com/fastqueue/fastqueue/fsm/internal/txn"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
 // A client numbers its operations in a session of its own, and repeats the open ones at any node after a broken connection. The
 // session has the result of each number that the client has not closed, so only one copy is applied.
 //
-// Each operation has a time, which a repeat does not change. From ResultLifetime after this time on, the operation is rejected, and
+// Each operation has a time, which a repeat does not change. From limits.ResultLifetime after this time on, the operation is rejected, and
 // until then its session stays. So a late copy has no effect, and a session needs neither a registration nor an end.
 
-// clientExpiryStep rounds the times at which sessions end, so that many of them end with one log entry.
-const clientExpiryStep = 10_000 // ms
-
-// rareResultWeight is how often a result with more than the number of a message counts towards MaxClientResults.
+// rareResultWeight is how often a result with more than the number of a message counts towards limits.MaxClientResults.
 const rareResultWeight = 8
 
 // clients are the sessions of all clients.
@@ -103,24 +106,24 @@ func (c *client) hasLater(number, line uint64) bool {
 
 // admit returns the session for an operation without a stored result, or why the operation must not be applied. c is nil if the
 // session does not exist yet.
-func (s *state) admit(by *caller, c *client, part *fsmpb.Part, o *fsmpb.Operation) (*client, *fsmpb.Error) {
-	floor, life := part.LowestOpen, ResultLifetime.Milliseconds()
+func (s *state) admit(by *access.Caller, c *client, part *fsmpb.Part, o *fsmpb.Operation) (*client, *fsmpb.Error) {
+	floor, life := part.LowestOpen, limits.ResultLifetime.Milliseconds()
 	if c != nil {
 		floor = c.rec.Floor
 	}
-	use := cmp.Or(s.clients.byCaller[by.id], &clientUse{})
+	use := cmp.Or(s.clients.byCaller[by.ID], &clientUse{})
 	switch {
 	case o.Number < floor:
-		return c, reject(CodeNumberClosed)
-	case o.Number-floor >= MaxOpenNumbers:
-		return c, &fsmpb.Error{Code: CodeNumberTooHigh, Count: o.Number - floor, Limit: MaxOpenNumbers}
-	case o.TimeMs <= s.now-life || o.TimeMs > s.now+life:
-		return c, reject(CodeSessionExpired)
-	case isUsedUp(use.results, s.clients.all.results, MaxClientResults),
-		c == nil && isUsedUp(use.sessions, s.clients.all.sessions, MaxClientSessions):
-		return c, reject(CodeSessionsFull)
+		return c, errcode.Reject(errcode.NumberClosed)
+	case o.Number-floor >= limits.MaxOpenNumbers:
+		return c, &fsmpb.Error{Code: errcode.NumberTooHigh, Count: o.Number - floor, Limit: limits.MaxOpenNumbers}
+	case o.TimeMs <= s.Now-life || o.TimeMs > s.Now+life:
+		return c, errcode.Reject(errcode.SessionExpired)
+	case isUsedUp(use.results, s.clients.all.results, limits.MaxClientResults),
+		c == nil && isUsedUp(use.sessions, s.clients.all.sessions, limits.MaxClientSessions):
+		return c, errcode.Reject(errcode.SessionsFull)
 	case c == nil:
-		c = s.clients.add(&fsmpb.ClientSession{Id: s.newID(), Caller: by.id, Name: part.Session, Floor: floor}, nil)
+		c = s.clients.add(&fsmpb.ClientSession{Id: s.NewID(), Caller: by.ID, Name: part.Session, Floor: floor}, nil)
 	}
 	s.clients.touch(c)
 	if c.rec.UntilMs = max(c.rec.UntilMs, o.TimeMs+life); c.rec.DueMs == 0 {
@@ -142,7 +145,7 @@ func (s *state) remember(c *client, number, line uint64, result *fsmpb.Operation
 		r.line = line
 	}
 	if result.Error != nil || result.Duplicate || result.Replayed || result.Returned != nil || result.Sent != nil || result.Warnings != nil {
-		r.rare = s.encode(result)
+		r.rare = s.Encode(result)
 	}
 	if i, _ := c.position(number); i < len(c.results) {
 		c.results = slices.Insert(c.results, i, r)
@@ -174,18 +177,18 @@ func weightOf(results []clientResult) (sum int) {
 }
 
 func (s *state) expectClientDue(c *client) {
-	s.setTimer(&c.rec.DueMs, store.DueClient, c.rec.Id, (c.rec.UntilMs/clientExpiryStep+1)*clientExpiryStep)
+	s.setTimer(&c.rec.DueMs, store.DueClient, c.rec.Id, (c.rec.UntilMs/idempotency.ClientExpiryStep+1)*idempotency.ClientExpiryStep)
 	s.clients.touch(c)
 }
 
 // clientDue deletes a session unless it has had newer operations.
 func (s *state) clientDue(id uint64) {
 	c := s.clients.byID[id]
-	if c.rec.UntilMs > s.now {
+	if c.rec.UntilMs > s.Now {
 		s.expectClientDue(c)
 		return
 	}
-	s.batch.Delete(store.ClientKey(id))
+	s.Batch.Delete(store.ClientKey(id))
 	s.clients.count(c, -weightOf(c.results))
 	s.clients.all.sessions--
 	if c.use.sessions--; c.use.sessions == 0 {
@@ -226,7 +229,7 @@ func (s *state) flushClients() {
 		if c.dirty = false; s.clients.byID[c.rec.Id] == c { // false if the session has ended
 			b = appendResults(b[:0], c.rec.Floor, c.results)
 			c.rec.Results = b
-			s.batch.Set(store.ClientKey(c.rec.Id), s.encode(c.rec))
+			s.Batch.Set(store.ClientKey(c.rec.Id), s.Encode(c.rec))
 			c.rec.Results = nil
 		}
 	}
@@ -234,12 +237,12 @@ func (s *state) flushClients() {
 	s.clients.dirty = s.clients.dirty[:0]
 }
 
-func (s *state) loadClients(r scanner) (err error) {
+func (s *state) loadClients(r txn.Scanner) (err error) {
 	s.clients = clients{byName: map[clientName]*client{}, byID: map[uint64]*client{}, byCaller: map[uint64]*clientUse{}}
 	lower, upper := store.Clients()
 	r.Scan(lower, upper, func(key, value []byte) bool {
 		rec := &fsmpb.ClientSession{}
-		damaged := decode(value, rec) != nil
+		damaged := codec.Decode(value, rec) != nil
 		results, ok := readResults(rec.Results, rec.Floor)
 		if damaged || !ok || !bytes.Equal(key, store.ClientKey(rec.Id)) {
 			err = fmt.Errorf("the session of a client under %q is damaged", key)
@@ -271,7 +274,7 @@ func readResults(b []byte, floor uint64) (results []clientResult, ok bool) {
 	last := clientResult{number: floor}
 	for len(b) > 0 {
 		var fields [3]uint64
-		if b, ok = cutNumbers(b, fields[:]); !ok {
+		if b, ok = codec.CutNumbers(b, fields[:]); !ok {
 			return nil, false
 		}
 		number := last.number + fields[0]
@@ -280,7 +283,7 @@ func readResults(b []byte, floor uint64) (results []clientResult, ok bool) {
 		}
 		last = clientResult{number: number, message: last.message ^ fields[1], line: fields[2]}
 		var rare string
-		if rare, b, ok = cutText(b); !ok || new(fsmpb.OperationResult).UnmarshalVT([]byte(rare)) != nil {
+		if rare, b, ok = codec.CutText(b); !ok || new(fsmpb.OperationResult).UnmarshalVT([]byte(rare)) != nil {
 			return nil, false
 		}
 		if rare != "" {

@@ -9,15 +9,17 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
 func someResults() []clientResult {
 	return []clientResult{
 		{number: 7, message: 1 << 40, line: math.MaxUint64},
-		{number: 8, rare: encode(failedWith(CodeQueueFull))},
-		{number: 7 + MaxOpenNumbers - 1, message: 3},
+		{number: 8, rare: encode(failedWith(errcode.QueueFull))},
+		{number: 7 + limits.MaxOpenNumbers - 1, message: 3},
 	}
 }
 

@@ -10,10 +10,11 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/setting"
 )
 
 // unlimited is the greatest max_length.
-var unlimited = uint64(QueueSettingOf("max_length").Max)
+var unlimited = uint64(setting.Named("max_length").Max)
 
 // driver applies commands to a state machine on the real disk. Each entry is a millisecond later than the one before.
 type driver struct {
@@ -140,7 +141,7 @@ func returnOf(receipts []*fsmpb.Receipt) *fsmpb.ReturnMessage {
 func keepingQueue(name string, seconds uint32) *fsmpb.Command {
 	c := createQueue(name)
 	settings := c.GetCreateQueue().Settings
-	settings.KeepFinishedS, settings.MaxFinished = seconds, uint64(QueueSettingOf("max_finished").Max)
+	settings.KeepFinishedS, settings.MaxFinished = seconds, uint64(setting.Named("max_finished").Max)
 	return c
 }
 

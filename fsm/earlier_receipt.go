@@ -1,6 +1,10 @@
 package fsm
 
-import "github.com/fastqueue/fastqueue/fsm/fsmpb"
+import (
+	"github.com/fastqueue/fastqueue/fsm/errcode"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
+)
 
 // In SQS, a worker that is slower than its lease can still delete its message, although another worker has received it since.
 // Programs rely on that: without it, a slow job runs forever. A lenient receipt therefore stays valid after later deliveries, and
@@ -8,33 +12,24 @@ import "github.com/fastqueue/fastqueue/fsm/fsmpb"
 
 // earlier finds the message of a lenient receipt that received has rejected with err, and the queue that has it now. It returns
 // no queue if the receipt is not valid.
-func (s *state) earlier(q *queue, r *fsmpb.Receipt, err *fsmpb.Error) (*queue, message) {
-	if !r.GetLenient() || err.Code != CodeReceiptSuperseded || q.isFIFO() {
-		return nil, message{}
+func (s *state) earlier(q *queue, r *fsmpb.Receipt, err *fsmpb.Error) (*queue, jobstate.Message) {
+	if !r.GetLenient() || err.Code != errcode.ReceiptSuperseded || q.IsFIFO() {
+		return nil, jobstate.Message{}
 	}
 	in, m := s.locate(q, s.numberOf(r))
-	if r.Delivery <= m.voided() || r.Delivery > m.deliveries || in != q && (m.source != q.rec.Name || m.state == leased) {
-		return nil, message{}
+	if r.Delivery <= m.Voided() || r.Delivery > m.Deliveries || in != q && (m.Source != q.Rec.Name || m.State == jobstate.Leased) {
+		return nil, jobstate.Message{}
 	}
 	return in, m
-}
-
-// voided returns the last delivery whose receipt a return by ID has made invalid. The attempts count from that return, so each
-// later delivery that was no attempt voids the oldest receipt that is left.
-func (m *message) voided() uint32 {
-	if !m.kept {
-		return 0
-	}
-	return m.deliveries - m.attempts
 }
 
 // deleteEarlier deletes the message of a receipt that was rejected with err, if the receipt is lenient and valid.
 func (s *state) deleteEarlier(q *queue, r *fsmpb.Receipt, result string, err *fsmpb.Error) *fsmpb.Error {
 	in, m := s.earlier(q, r, err)
-	if in == nil || m.hasSends || m.isSaga() { // only the latest worker can say what it has read or committed
+	if in == nil || m.HasSends || m.IsSaga() { // only the latest worker can say what it has read or committed
 		return err
 	}
-	s.finish(in, &m, done, result)
+	s.finish(in, &m, jobstate.Done, result)
 	s.countEnd(in, &m, &in.activity.Deleted)
 	return noError
 }

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/codec"
 )
 
 // TestDecodeAcceptsAllKnownCommands checks that decode reads everything that protobuf reads,
@@ -33,12 +34,12 @@ func TestDecodeAcceptsAllKnownCommands(t *testing.T) {
 		if err := proto.Unmarshal(b, want); err != nil {
 			t.Fatalf("%s: protobuf does not read it: %v", name, err)
 		}
-		if err := decode(b, got); err != nil || !proto.Equal(got, want) {
+		if err := codec.Decode(b, got); err != nil || !proto.Equal(got, want) {
 			t.Errorf("%s: read as %v (%v), want %v", name, got, err, want)
 		}
 	}
 	for _, b := range [][]byte{send[:len(send)-1], {0xff}, append(send[:len(send):len(send)], 0x12, 0x7f)} {
-		if err := decode(b, &fsmpb.Command{}); err == nil {
+		if err := codec.Decode(b, &fsmpb.Command{}); err == nil {
 			t.Errorf("the damaged command %x was read", b)
 		}
 	}

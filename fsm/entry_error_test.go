@@ -28,12 +28,12 @@ func TestFailedBatchNamesItsCause(t *testing.T) {
 		text, stack string
 	}{
 		"a panic": {
-			func(f *FSM, _ []*raft.Log) { f.state.queues["q"].rec = nil }, last + 2, last + 2, "nil pointer", "applyReceiveMessage",
+			func(f *FSM, _ []*raft.Log) { f.state.queues["q"].Rec = nil }, last + 2, last + 2, "nil pointer", "applyReceiveMessage",
 		},
 		"an impossible record in a scan": {func(f *FSM, _ []*raft.Log) {
 			f.View().Close() // Pebble gets the record, so the panic passes an open iterator
 			q := f.state.queues["q"]
-			f.state.batch.Set(store.ReadyKey(q.rec.Id, 0, 0, 1), []byte{0xff})
+			f.state.Batch.Set(store.ReadyKey(q.Rec.Id, 0, 0, 1), []byte{0xff})
 			q.dropWindows(0)
 		}, last + 2, last + 2, "ready message", "readyMessage"},
 		"a panic in the flush": {

@@ -4,13 +4,18 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/fastqueue/fastqueue/fsm/access"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
+	"github.com/fastqueue/fastqueue/fsm/internal/queuestate"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
 )
 
 // A worker can delete its message and send follow-up jobs in one step. Either all of it happens, or nothing. A retry with the same
 // idempotency key gets the stored result.
-func (s *state) deleteAndSend(by *caller, q *queue, c *fsmpb.DeleteMessage) *fsmpb.Result {
-	if i, err := by.lacksSends(c.Send); err != nil {
+func (s *state) deleteAndSend(by *access.Caller, q *queue, c *fsmpb.DeleteMessage) *fsmpb.Result {
+	if i, err := by.LacksSends(c.Send); err != nil {
 		return followUpRejected(i, err)
 	}
 	if c.IdempotencyKey == nil {
@@ -22,46 +27,36 @@ func (s *state) deleteAndSend(by *caller, q *queue, c *fsmpb.DeleteMessage) *fsm
 	})
 }
 
-// lacksSends returns the first job that a caller may not send, and the missing permission.
-func (c *caller) lacksSends(jobs []*fsmpb.QueuedMessage) (int, *fsmpb.Error) {
-	for i, f := range jobs {
-		if err := c.lacks(fsmpb.Verb_SEND, f.Queue); err != nil {
-			return i, err
-		}
-	}
-	return 0, nil
-}
-
 // sendDuringRun sends all jobs of a step or a restart, or none. Their sender m keeps its key and its
 // room. It is read again, because the jobs can signal it or wait to replace it. kept counts the
 // signals that it keeps.
-func (s *state) sendDuringRun(by *caller, q *queue, m *message, jobs []*fsmpb.QueuedMessage, kept *workflow) ([]*fsmpb.SendResult, *fsmpb.Error) {
+func (s *state) sendDuringRun(by *access.Caller, q *queue, m *jobstate.Message, jobs []*fsmpb.QueuedMessage, kept *jobstate.Workflow) ([]*fsmpb.SendResult, *fsmpb.Error) {
 	if len(jobs) == 0 {
 		return nil, nil
 	}
 	room := &followUpRoom{from: q, overflow: true, kept: kept}
-	i, err := by.lacksSends(jobs)
+	i, err := by.LacksSends(jobs)
 	if err == nil {
 		i, err = s.checkFollowUps(by, m, jobs, room)
 	}
 	if err != nil {
-		s.noteBlocked(q, m.number, jobs[i].Queue, err)
+		s.noteBlocked(q, m.Number, jobs[i].Queue, err)
 		return nil, followUpRejected(i, err).Error
 	}
-	if m.state != leased { // after an expired lease, a replacement would cancel it
+	if m.State != jobstate.Leased { // after an expired lease, a replacement would cancel it
 		s.leave(q, m)
-		s.enter(q, m, leased, s.now)
+		s.enter(q, m, jobstate.Leased, s.Now)
 	}
 	sent := s.sendChecked(by, room, jobs)
-	wasStopped := m.stop != noStop
-	if *m = s.listed(q, m.number); !wasStopped && q.isInterrupted(m) { // a job that sends its own successor means to finish
-		m.withdrawStop()
+	wasStopped := m.Stop != jobstate.NoStop
+	if *m = s.listed(q, m.Number); !wasStopped && q.IsInterrupted(m) { // a job that sends its own successor means to finish
+		m.WithdrawStop()
 	}
 	return sent, nil
 }
 
 // sendChecked sends the jobs that checkFollowUps has accepted.
-func (s *state) sendChecked(by *caller, room *followUpRoom, jobs []*fsmpb.QueuedMessage) (sent []*fsmpb.SendResult) {
+func (s *state) sendChecked(by *access.Caller, room *followUpRoom, jobs []*fsmpb.QueuedMessage) (sent []*fsmpb.SendResult) {
 	s.listened, s.borrowers, s.senderLabels = 0, room.borrowers, room.labels
 	for _, f := range jobs {
 		sent = append(sent, s.send(by, s.queues[f.Queue], []*fsmpb.NewMessage{f.Message}, room.sender).GetSend())
@@ -74,16 +69,16 @@ func (s *state) sendChecked(by *caller, room *followUpRoom, jobs []*fsmpb.Queued
 }
 
 // replace deletes the only message of a command and sends its follow-up jobs, after it has checked that nothing can fail.
-func (s *state) replace(by *caller, q *queue, c *fsmpb.DeleteMessage) *fsmpb.Result {
+func (s *state) replace(by *access.Caller, q *queue, c *fsmpb.DeleteMessage) *fsmpb.Result {
 	if len(c.Receipts) != 1 {
-		return rejected(CodeInvalid)
+		return errcode.Rejected(errcode.Invalid)
 	}
 	receipt, err := s.withoutKey(q, c.Receipts[0])
 	if err != nil {
 		return &fsmpb.Result{Error: err}
 	}
 	m, err := s.named(q, receipt)
-	if err := cmp.Or(err, m.changedSince(receipt)); err != nil {
+	if err := cmp.Or(err, m.ChangedSince(receipt)); err != nil {
 		return &fsmpb.Result{Error: err}
 	}
 	if outcome := s.deleteUnsettled(q, &m, receipt, c); outcome == noError {
@@ -100,31 +95,31 @@ func (s *state) replace(by *caller, q *queue, c *fsmpb.DeleteMessage) *fsmpb.Res
 		s.ending = s.ownKey(q, &m)
 	}
 	s.continueSender(q, &m, c.Send, true)
-	room := &followUpRoom{from: q, ending: m.number, freed: q.freedByEnd(&m), freedKey: freedKey, overflow: c.Overflow}
+	room := &followUpRoom{from: q, ending: m.Number, freed: q.freedByEnd(&m), freedKey: freedKey, overflow: c.Overflow}
 	if i, err := s.checkFollowUps(by, &m, c.Send, room); err != nil {
-		if !isID(receipt) {
-			s.noteBlocked(q, m.number, c.Send[i].Queue, err)
+		if !jobid.IsID(receipt) {
+			s.noteBlocked(q, m.Number, c.Send[i].Queue, err)
 		}
 		return followUpRejected(i, err)
 	}
 	h, err := s.handOver(q, &m, c)
-	if err.GetCode() == CodeSignalsUnreported {
+	if err.GetCode() == errcode.SignalsUnreported {
 		return &fsmpb.Result{Error: err}
 	} else if err != nil {
 		return followUpRejected(0, err)
 	}
 	unread := s.unreadNames(q, &m, receipt, c.UnreadSignals)
-	if isID(receipt) {
+	if jobid.IsID(receipt) {
 		s.cancel(q, &m, nil, resultOf(c, 0))
 		s.endWindowOf(freedKey)
 	} else {
-		s.finish(q, &m, done, resultOf(c, 0))
+		s.finish(q, &m, jobstate.Done, resultOf(c, 0))
 	}
 	result := &fsmpb.DeleteResult{Errors: []*fsmpb.Error{{}}, Sent: s.sendChecked(by, room, c.Send)}
-	if lost := s.passOn(q, h); m.hasSends {
+	if lost := s.passOn(q, h); m.HasSends {
 		s.warnOfUnread(lost)
 	} else if len(lost) == len(h.signals) && unread != nil {
-		s.warn(WarnUnreadSignals, unread...)
+		s.warn(errcode.WarnUnreadSignals, unread...)
 	}
 	result.Warnings = s.takeWarnings()
 	s.countEnd(q, &m, &q.activity.Deleted)
@@ -132,14 +127,14 @@ func (s *state) replace(by *caller, q *queue, c *fsmpb.DeleteMessage) *fsmpb.Res
 }
 
 // checkFollowUps completes the jobs that m sends. It returns the first one that cannot be sent, and the reason.
-func (s *state) checkFollowUps(by *caller, m *message, jobs []*fsmpb.QueuedMessage, room *followUpRoom) (int, *fsmpb.Error) {
+func (s *state) checkFollowUps(by *access.Caller, m *jobstate.Message, jobs []*fsmpb.QueuedMessage, room *followUpRoom) (int, *fsmpb.Error) {
 	room.sender, room.added, room.keys = m, map[*queue]uint64{}, map[keyInQueue]bool{}
 	s.clearReusedSetName(room.from, m, jobs)
 	fullAt, full := 0, (*fsmpb.Error)(nil)
 	for i, f := range jobs {
 		to := s.queues[f.Queue]
 		if to == nil {
-			return i, reject(CodeQueueNotFound)
+			return i, errcode.Reject(errcode.QueueNotFound)
 		}
 		inheritGroup(m, to, f.Message)
 		if err := s.unsendable(to, f.Message); err != nil {
@@ -158,14 +153,14 @@ func (s *state) checkFollowUps(by *caller, m *message, jobs []*fsmpb.QueuedMessa
 		switch {
 		case exists:
 			err = s.grow(room, to, s.growthOfExisting(to, f.Message, room.ending))
-		case to.isTopic():
+		case to.IsTopic():
 			err = s.addCopies(room, to, f.Message)
 		default:
 			err = s.addFollowUp(room, to, f.Message)
 		}
 		switch {
 		case err == nil:
-		case !room.overflow, err.Code != CodeQueueFull && err.Code != CodeSubscriberFull:
+		case !room.overflow, err.Code != errcode.QueueFull && err.Code != errcode.SubscriberFull:
 			return i, err
 		case full == nil: // go on, or the worker would wait for room, although a later job can never be sent
 			fullAt, full = i, err
@@ -175,7 +170,7 @@ func (s *state) checkFollowUps(by *caller, m *message, jobs []*fsmpb.QueuedMessa
 		return fullAt, full
 	}
 	if room.hasSubscribers && s.hasCopiedEnough() || !s.mayReadLabels(room.from) {
-		return 0, reject(CodeTooManyCopies)
+		return 0, errcode.Reject(errcode.TooManyCopies)
 	}
 	room.labels = s.labelsToPassOn(room.from, m)
 	return 0, nil
@@ -184,11 +179,11 @@ func (s *state) checkFollowUps(by *caller, m *message, jobs []*fsmpb.QueuedMessa
 // followUpRoom counts what the follow-up jobs of a job in the queue from will store.
 type followUpRoom struct {
 	from     *queue
-	sender   *message
-	ending   uint64     // the number of that job if it ends; 0: it stays
-	kept     *workflow  // the signals of that job if it stays
-	freed    int64      // bytes of that job that no follow-up job has used yet
-	freedKey keyInQueue // its window ends with that job
+	sender   *jobstate.Message
+	ending   uint64             // the number of that job if it ends; 0: it stays
+	kept     *jobstate.Workflow // the signals of that job if it stays
+	freed    int64              // bytes of that job that no follow-up job has used yet
+	freedKey keyInQueue         // its window ends with that job
 	overflow bool
 	added    map[*queue]uint64
 	keys     map[keyInQueue]bool // of the new jobs
@@ -222,28 +217,28 @@ func (r *followUpRoom) pass(to *queue) bool {
 
 // addFollowUp counts a message, and returns an error if its queue has no room for it.
 func (s *state) addFollowUp(r *followUpRoom, to *queue, n *fsmpb.NewMessage) *fsmpb.Error {
-	growth, factor := r.growth(to), forSends
+	growth, factor := r.growth(to), queuestate.ForSends
 	if r.added[to]++; r.overflow {
-		factor = forWorkers
+		factor = queuestate.ForWorkers
 	}
 	if to == r.from && r.ending == 0 { // like children, they must not wait for their sender's end
-		if factor = forOwnChildren; !to.takes(growth, factor) {
-			return to.noRoom(CodeOwnQueueFull, to.length()+growth, factor)
+		if factor = queuestate.ForOwnChildren; !to.takes(growth, factor) {
+			return to.noRoom(errcode.OwnQueueFull, to.Length()+growth, factor)
 		}
 	}
-	if r.overflow && r.added[to] > to.capacity(factor) {
-		return to.noRoom(CodeNeverFits, r.added[to], factor)
+	if r.overflow && r.added[to] > to.Capacity(factor) {
+		return to.noRoom(errcode.NeverFits, r.added[to], factor)
 	}
 	takesPlaceOfSender := growth == 0 // or an overfull listener could never drain
 	if !takesPlaceOfSender && !to.takes(growth, factor) && !r.pass(to) {
-		return &fsmpb.Error{Code: CodeQueueFull, Count: to.length() + growth - 1, Limit: to.capacity(factor)}
+		return &fsmpb.Error{Code: errcode.QueueFull, Count: to.Length() + growth - 1, Limit: to.Capacity(factor)}
 	}
-	return s.grow(r, to, bytesOfNew(n.Content))
+	return s.grow(r, to, jobstate.BytesOfNew(n.Content))
 }
 
 // addCopies is addFollowUp for a topic. A full subscriber is the reason only if there is no other one.
 func (s *state) addCopies(r *followUpRoom, topic *queue, n *fsmpb.NewMessage) (full *fsmpb.Error) {
-	all := s.topics.subscribers[topic.rec.Name]
+	all := s.topics.subscribers[topic.Rec.Name]
 	if err := s.uncopyable(all, n); err != nil {
 		return err
 	}
@@ -261,12 +256,12 @@ func (s *state) addCopies(r *followUpRoom, topic *queue, n *fsmpb.NewMessage) (f
 			err = s.addFollowUp(r, one.q, n)
 		} else { // whoMisses has checked its length
 			r.added[one.q]++
-			err = s.grow(r, one.q, bytesOfNew(n.Content))
+			err = s.grow(r, one.q, jobstate.BytesOfNew(n.Content))
 		}
-		if err.GetCode() == CodeNeverFits || err.GetCode() == CodeOwnQueueFull {
+		if err.GetCode() == errcode.NeverFits || err.GetCode() == errcode.OwnQueueFull {
 			return err
 		} else if err != nil && full == nil {
-			full = &fsmpb.Error{Code: CodeSubscriberFull, Count: err.Count, Limit: err.Limit, Queue: one.Queue, Quota: err.Quota}
+			full = &fsmpb.Error{Code: errcode.SubscriberFull, Count: err.Count, Limit: err.Limit, Queue: one.Queue, Quota: err.Quota}
 		}
 	}
 	return full
@@ -278,12 +273,12 @@ type keyInQueue struct {
 }
 
 // followUpExists reports whether a follow-up job is a duplicate or replaces a job, so that it needs no room.
-func (s *state) followUpExists(by *caller, q *queue, n *fsmpb.NewMessage, parent *message, room *followUpRoom) (exists bool, err *fsmpb.Error) {
-	key := q.keyOf(n)
+func (s *state) followUpExists(by *access.Caller, q *queue, n *fsmpb.NewMessage, parent *jobstate.Message, room *followUpRoom) (exists bool, err *fsmpb.Error) {
+	key := q.KeyOf(n)
 	if key == "" {
 		return false, nil
 	}
-	one := keyInQueue{q, keyText(q.rec.Settings, n.Group, key)}
+	one := keyInQueue{q, jobstate.KeyText(q.Rec.Settings, n.Group, key)}
 	switch {
 	case n.IfExists == fsmpb.IfExists_AS_SIGNAL:
 		if receiver := s.receiverOf(q, one.text, room.ending); receiver != nil || room.keys[one] {
@@ -294,7 +289,7 @@ func (s *state) followUpExists(by *caller, q *queue, n *fsmpb.NewMessage, parent
 				room.signals = map[keyInQueue][]*fsmpb.Step{}
 			}
 			room.signals[one] = append(room.signals[one], signalOfSend("", n))
-			if receiver != nil && receiver.number == parent.number { // it must not wait for itself
+			if receiver != nil && receiver.Number == parent.Number { // it must not wait for itself
 				return true, s.noRoomForSignals(room.kept, room.signals[one]...)
 			}
 			return true, s.noRoomForSends(receiver, room.signals[one]...)
@@ -303,9 +298,9 @@ func (s *state) followUpExists(by *caller, q *queue, n *fsmpb.NewMessage, parent
 		return true, nil
 	case n.IfExists == fsmpb.IfExists_ONCE:
 		exists = s.earlierRun(q, n, key, room.ending) != 0
-	case n.IfExists == byWindow:
+	case n.IfExists == jobstate.ByWindow:
 		k := s.takenKey(q, one.text)
-		exists = k.number != 0 && one != room.freedKey && (k.number != room.ending || k.until != 0 && !parent.hasSteps())
+		exists = k.Number != 0 && one != room.freedKey && (k.Number != room.ending || k.Until != 0 && !parent.HasSteps())
 	default:
 		exists = s.olderJob(q, n, one.text, room.ending) != nil
 	}

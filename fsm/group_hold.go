@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
 )
 
 // The next job of a FIFO group must not begin while an earlier one can still be undone, or a late
@@ -18,25 +19,10 @@ import (
 // priority, and a held group delivers while its first ready job has that priority. The group's timer
 // gives it to any other job for which a holder waits, as through a FIFO group that the job's parent blocks.
 
-// undoPriority puts a compensation before the other jobs of its FIFO group, which have no priority.
-const undoPriority = 1
-
-// passingPriority lets the child of a compensation run in a held group.
-const passingPriority = 2
-
-// passesHold reports whether a ready job with this rank runs in a held group. That includes one that
-// resumes, because it has begun and stands before such a child.
-func passesHold(rank int8) bool { return rank >= passingPriority }
-
-// isBlocked reports whether the pause or the holders in r keep a group from delivering. r can be nil.
-func (g *group) isBlocked(r *fsmpb.GroupRate) bool {
-	return r.GetPause() != nil || len(r.GetHolders()) > 0 && (len(g.rec.First) == 0 || !passesHold(g.at(0).priority))
-}
-
 // reviewPassing runs when a job has entered or left the ready jobs of its group.
-func (s *state) reviewPassing(q *queue, g *group, item readyMessage) {
-	if q.isFIFO() && passesHold(item.priority) {
-		q.setBlocked(g, g.isBlocked(s.groupRate(q, g.hash)))
+func (s *state) reviewPassing(q *queue, g *jobstate.Group, item jobstate.ReadyMessage) {
+	if q.IsFIFO() && jobstate.PassesHold(item.Priority) {
+		q.setBlocked(g, g.IsBlocked(s.groupRate(q, g.Hash)))
 	}
 }
 
@@ -44,22 +30,22 @@ func hasHolder(holders []*fsmpb.Receipt, number uint64) bool {
 	return slices.ContainsFunc(holders, func(h *fsmpb.Receipt) bool { return h.Number == number })
 }
 
-// priorityOfChild returns passingPriority if a child works for a compensation, at any depth, and must pass a hold.
+// priorityOfChild returns jobstate.PassingPriority if a child works for a compensation, at any depth, and must pass a hold.
 // That is the hold of this compensation, or of one that may in turn wait for it. Otherwise it returns 0.
 func (s *state) priorityOfChild(c *call, n *fsmpb.NewMessage) int32 {
-	if !c.to.isFIFO() {
+	if !c.to.IsFIFO() {
 		return 0
 	}
-	holders := s.groupRate(c.to, hashOfGroup(n.Group)).GetHolders()
+	holders := s.groupRate(c.to, jobstate.HashOfGroup(n.Group)).GetHolders()
 	if len(holders) == 0 {
 		return 0
 	}
 	if c.root == nil {
 		in, root := s.rootOf(c.from, c.parent)
-		c.root, c.isRootUndo = root, root.kept && s.content(in, root.number).Holds != nil
+		c.root, c.isRootUndo = root, root.Kept && s.content(in, root.Number).Holds != nil
 	}
-	if c.isRootUndo && (hasHolder(holders, c.root.number) || slices.ContainsFunc(holders, s.mayWaitForGroup)) {
-		return passingPriority
+	if c.isRootUndo && (hasHolder(holders, c.root.Number) || slices.ContainsFunc(holders, s.mayWaitForGroup)) {
+		return jobstate.PassingPriority
 	}
 	return 0
 }
@@ -67,7 +53,7 @@ func (s *state) priorityOfChild(c *call, n *fsmpb.NewMessage) int32 {
 // mayWaitForGroup reports whether a holder waits for children, or lives in a FIFO group.
 func (s *state) mayWaitForGroup(h *fsmpb.Receipt) bool {
 	in, m := s.locate(s.byID[h.Queue], h.Number)
-	return in != nil && (m.waitsOn == onChildren || in.isFIFO() && !m.hasDied())
+	return in != nil && (m.WaitsOn == jobstate.OnChildren || in.IsFIFO() && !m.HasDied())
 }
 
 // breakCycles lets the ready jobs of a held group pass if one of its holders waits for them.
@@ -84,27 +70,27 @@ func (s *state) breakCycles(q *queue, hash uint64) (work int) {
 	}
 	awaitable, read := s.awaitableIn(q, hash)
 	for _, m := range awaitable {
-		if m.priority == passingPriority {
+		if m.Priority == jobstate.PassingPriority {
 			continue
 		}
 		work = s.budget.duePerTurn
 		if s.blocksHolder(q, &m, isNeeded) {
 			s.leave(q, &m)
-			stored := s.content(q, m.number)
-			m.priority, stored.Priority = passingPriority, passingPriority
+			stored := s.content(q, m.Number)
+			m.Priority, stored.Priority = jobstate.PassingPriority, jobstate.PassingPriority
 			s.replaceContent(q, &m, stored)
-			s.enter(q, &m, ready, 0)
+			s.enter(q, &m, jobstate.Ready, 0)
 		}
 	}
 	return work + read
 }
 
 // awaitableIn returns the children and compensations among the first ready jobs of a group, and how many jobs it has read.
-func (s *state) awaitableIn(q *queue, hash uint64) (all []message, read int) {
+func (s *state) awaitableIn(q *queue, hash uint64) (all []jobstate.Message, read int) {
 	g := s.group(q, hash)
-	for _, item := range s.scanReady(q, g, readyMessage{priority: maxRank}, maxCycleSearch) {
+	for _, item := range s.scanReady(q, g, jobstate.ReadyMessage{Priority: jobstate.MaxRank}, maxCycleSearch) {
 		read++
-		if m := s.messageOf(q, g, item); m.child == openChild || m.kept {
+		if m := s.messageOf(q, g, item); m.Child == jobstate.OpenChild || m.Kept {
 			all = append(all, m)
 		}
 	}
@@ -112,68 +98,68 @@ func (s *state) awaitableIn(q *queue, hash uint64) (all []message, read int) {
 }
 
 // blocksHolder reports whether a holder waits for m, through parents and FIFO groups. known has the earlier answers.
-func (s *state) blocksHolder(q *queue, m *message, known map[uint64]bool) bool {
-	if blocks, ok := known[m.number]; ok || len(known) > maxCycleSearch {
+func (s *state) blocksHolder(q *queue, m *jobstate.Message, known map[uint64]bool) bool {
+	if blocks, ok := known[m.Number]; ok || len(known) > maxCycleSearch {
 		return blocks
 	}
-	known[m.number] = false
+	known[m.Number] = false
 	throughGroup := func(in *queue, hash uint64) bool {
 		if in == nil {
 			return false
 		}
 		awaitable, _ := s.awaitableIn(in, hash)
-		return slices.ContainsFunc(awaitable, func(o message) bool { return s.blocksHolder(in, &o, known) })
+		return slices.ContainsFunc(awaitable, func(o jobstate.Message) bool { return s.blocksHolder(in, &o, known) })
 	}
 	in, parent := s.waitingParent(q, m)
-	held := s.content(q, m.number).Holds
-	known[m.number] = in != nil && s.blocksHolder(in, &parent, known) ||
-		q.isFIFO() && q.holds(m) && throughGroup(q, hashOfGroup(m.group)) ||
+	held := s.content(q, m.Number).Holds
+	known[m.Number] = in != nil && s.blocksHolder(in, &parent, known) ||
+		q.IsFIFO() && q.Holds(m) && throughGroup(q, jobstate.HashOfGroup(m.Group)) ||
 		held != nil && throughGroup(s.byID[held.Queue], held.Hash)
-	return known[m.number]
+	return known[m.Number]
 }
 
 // groupToHold returns the group that a compensation of m will hold, or nil. It holds none if it has
 // to wait in another held group, because the two groups could then wait for each other.
-func (s *state) groupToHold(q *queue, m *message, c heldJob) *fsmpb.QueueGroup {
+func (s *state) groupToHold(q *queue, m *jobstate.Message, c heldJob) *fsmpb.QueueGroup {
 	switch {
-	case !q.isFIFO():
+	case !q.IsFIFO():
 		return nil
-	case c.to == q && c.job.Group == m.group:
-		c.job.Priority = undoPriority
-	case len(s.groupRate(c.to, hashOfGroup(c.job.Group)).GetHolders()) > 0:
+	case c.to == q && c.job.Group == m.Group:
+		c.job.Priority = jobstate.UndoPriority
+	case len(s.groupRate(c.to, jobstate.HashOfGroup(c.job.Group)).GetHolders()) > 0:
 		return nil
 	default:
-		s.holdGroup(q, hashOfGroup(m.group), s.nextNumber, c.to)
+		s.holdGroup(q, jobstate.HashOfGroup(m.Group), s.nextNumber, c.to)
 	}
-	return &fsmpb.QueueGroup{Queue: q.rec.Id, Hash: hashOfGroup(m.group)}
+	return &fsmpb.QueueGroup{Queue: q.Rec.Id, Hash: jobstate.HashOfGroup(m.Group)}
 }
 
 // holderChanges is the part of jobChanges for a compensation, or a job that can have some.
-func (s *state) holderChanges(m *message, c *change) {
-	home, hash, mayHold := c.from, hashOfGroup(m.group), c.dies() && m.isUnsettled()
-	if m.kept {
-		if g := s.content(c.from, m.number).Holds; g != nil {
+func (s *state) holderChanges(m *jobstate.Message, c *change) {
+	home, hash, mayHold := c.from, jobstate.HashOfGroup(m.Group), c.dies() && m.IsUnsettled()
+	if m.Kept {
+		if g := s.content(c.from, m.Number).Holds; g != nil {
 			home, hash, mayHold = s.byID[g.Queue], g.Hash, !c.ends()
 		}
 	}
-	if home == nil || !home.isFIFO() {
+	if home == nil || !home.IsFIFO() {
 		return
 	}
-	isInLine := c.to == home && hashOfGroup(m.group) == hash && (c.moves() || !c.dies())
+	isInLine := c.to == home && jobstate.HashOfGroup(m.Group) == hash && (c.moves() || !c.dies())
 	if mayHold && !isInLine {
-		s.holdGroup(home, hash, m.number, c.to)
+		s.holdGroup(home, hash, m.Number, c.to)
 	} else {
-		s.releaseGroup(home, hash, func(h *fsmpb.Receipt) bool { return h.Number == m.number })
+		s.releaseGroup(home, hash, func(h *fsmpb.Receipt) bool { return h.Number == m.Number })
 	}
 }
 
 // holdGroup lets a job in the queue in hold a group of q.
 func (s *state) holdGroup(q *queue, hash, number uint64, in *queue) {
 	s.touch(q)
-	q.rec.GroupRates = cmp.Or(q.rec.GroupRates, &fsmpb.GroupRates{})
+	q.Rec.GroupRates = cmp.Or(q.Rec.GroupRates, &fsmpb.GroupRates{})
 	r := cmp.Or(s.groupRate(q, hash), &fsmpb.GroupRate{})
 	r.Holders = slices.DeleteFunc(r.Holders, func(h *fsmpb.Receipt) bool { return h.Number == number })
-	r.Holders = append(r.Holders, &fsmpb.Receipt{Queue: in.rec.Id, Number: number})
+	r.Holders = append(r.Holders, &fsmpb.Receipt{Queue: in.Rec.Id, Number: number})
 	s.blockGroup(q, hash, r)
 	s.reviewGroup(q, hash, r)
 }

@@ -11,6 +11,9 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
+	"github.com/fastqueue/fastqueue/fsm/limits"
+	"github.com/fastqueue/fastqueue/fsm/rights"
 )
 
 // settled returns a log that creates users, logins, API keys and the queue q0 with messages in
@@ -32,7 +35,7 @@ func settled(t testing.TB) (logs []*raft.Log, g *generator) {
 	e := &fsmpb.Entry{NowMs: g.now}
 	for _, c := range []*fsmpb.Command{
 		{Op: &fsmpb.Command_Login{Login: &fsmpb.Login{User: admin}}},
-		{Principal: admin, Op: &fsmpb.Command_CreateApiKey{CreateApiKey: &fsmpb.CreateAPIKey{Name: "key", Hash: hashOf("key"), Can: []*fsmpb.Right{{Verb: fsmpb.Verb_MANAGE, Pattern: AnyQueue}}}}},
+		{Principal: admin, Op: &fsmpb.Command_CreateApiKey{CreateApiKey: &fsmpb.CreateAPIKey{Name: "key", Hash: hashOf("key"), Can: []*fsmpb.Right{{Verb: fsmpb.Verb_MANAGE, Pattern: rights.AnyQueue}}}}},
 		{Principal: admin, Op: &fsmpb.Command_DeleteQueue{DeleteQueue: &fsmpb.DeleteQueue{Name: "q0"}}}, // it can have any settings
 		{Principal: admin, Op: &fsmpb.Command_CreateQueue{CreateQueue: &fsmpb.CreateQueue{
 			Name: "q0", Settings: &fsmpb.QueueSettings{MaxLength: 200, VisibilityTimeoutS: 600, RetentionS: 1_800}}}},
@@ -43,7 +46,7 @@ func settled(t testing.TB) (logs []*raft.Log, g *generator) {
 		e.Commands = append(e.Commands, encode(c))
 	}
 	apply(encode(e))
-	if q := f.state.queues["q0"]; q == nil || q.rec.Ready < 2 || q.rec.Leased < 2 || q.rec.Delayed < 1 || len(g.receipts) == 0 {
+	if q := f.state.queues["q0"]; q == nil || q.Rec.Ready < 2 || q.Rec.Leased < 2 || q.Rec.Delayed < 1 || len(g.receipts) == 0 {
 		t.Fatalf("q0 is %v", q)
 	}
 	if err := f.Close(); err != nil {
@@ -113,7 +116,7 @@ func hostileCommands() (commands [][]byte) {
 		{Principal: admin, Op: &fsmpb.Command_SealSet{SealSet: &fsmpb.SealSet{Name: "\x00\""}}},
 		{Principal: admin, Op: &fsmpb.Command_DeleteMessage{DeleteMessage: &fsmpb.DeleteMessage{
 			Queue: "q0", Receipts: []*fsmpb.Receipt{{Key: "k"}}, Results: []string{"more", "results"}}}},
-		{Principal: admin, Op: &fsmpb.Command_CreateTask{CreateTask: &fsmpb.CreateTask{Queue: "q0", Filter: &fsmpb.MessageFilter{State: moved.Enum(), OpenIn: 1}}}},
+		{Principal: admin, Op: &fsmpb.Command_CreateTask{CreateTask: &fsmpb.CreateTask{Queue: "q0", Filter: &fsmpb.MessageFilter{State: jobstate.Moved.Enum(), OpenIn: 1}}}},
 		{Principal: admin, Op: &fsmpb.Command_DeleteSet{DeleteSet: &fsmpb.DeleteSet{Cancel: true}}},
 		{Op: &fsmpb.Command_SealSet{SealSet: &fsmpb.SealSet{}}},
 		{Op: &fsmpb.Command_TrimFinished{TrimFinished: &fsmpb.TrimFinished{Percent: 1<<32 - 1}}},
@@ -282,7 +285,7 @@ func hostileEditions(r *fsmpb.Receipt) (entries [][]byte) {
 	}})
 	forged := &fsmpb.NewMessage{
 		Content: encode(&fsmpb.Content{Compensates: &fsmpb.Compensated{Values: []*fsmpb.SavedValue{{}}}}),
-		Key:     reservationPrefix, IfExists: fsmpb.IfExists_REPLACE,
+		Key:     jobstate.ReservationPrefix, IfExists: fsmpb.IfExists_REPLACE,
 	}
 	byKey := &fsmpb.Receipt{Key: forged.Key}
 	for _, commands := range [][]*fsmpb.Command{
@@ -315,7 +318,7 @@ func hostileQuotas(r *fsmpb.Receipt) (entries [][]byte) {
 	keep := updateQueue(&fsmpb.UpdateQueue{Name: "q0", KeepFinishedS: new(uint32(86_400))})
 	for _, commands := range [][]*fsmpb.Command{
 		{limitBytes("", 1), limitBytes("\x00", 1), limitBytes("q", -1), limitBytes("q", 1<<63-1), deleteQuota("")},
-		{limitBytes("q", MaxQuotaValue), save, trimExcept(-1 << 63), trimExcept(1<<63 - 1)},
+		{limitBytes("q", limits.MaxQuotaValue), save, trimExcept(-1 << 63), trimExcept(1<<63 - 1)},
 		{limitBytes("q", 1), save, limitBytes("q0", 1), deleteQuota("q"), deleteQuota("q0")},
 		{limitBytes("q", 1), save, deleteQueue("q0"), createQueue("q0")},
 		{keep, limitBytes("q0", 1), cancelJob("q0", r.Number), deleteQueue("q0")},
@@ -456,9 +459,9 @@ func FuzzQuery(f *testing.F) {
 		{Principal: admin, Op: &fsmpb.Query_ListQuotas{ListQuotas: &fsmpb.ListQuotas{}}},
 		{Principal: admin, Op: &fsmpb.Query_GetSet{GetSet: &fsmpb.GetSet{}}},
 		{Principal: admin, Op: &fsmpb.Query_PeekMessages{PeekMessages: &fsmpb.PeekMessages{Queue: "q0", Limit: 1,
-			Filter: &fsmpb.MessageFilter{State: done.Enum()}, After: &fsmpb.PeekPosition{State: finishedLine, AtMs: -1, UntilMs: -1}}}},
+			Filter: &fsmpb.MessageFilter{State: jobstate.Done.Enum()}, After: &fsmpb.PeekPosition{State: jobstate.FinishedLine, AtMs: -1, UntilMs: -1}}}},
 		{Principal: admin, Op: &fsmpb.Query_SearchJobs{SearchJobs: &fsmpb.SearchJobs{After: 1<<64 - 1, Erasure: true, Count: true}}},
-		{Principal: admin, Op: &fsmpb.Query_SearchJobs{SearchJobs: &fsmpb.SearchJobs{Limit: 1, Filter: &fsmpb.MessageFilter{State: moved.Enum()}}}},
+		{Principal: admin, Op: &fsmpb.Query_SearchJobs{SearchJobs: &fsmpb.SearchJobs{Limit: 1, Filter: &fsmpb.MessageFilter{State: jobstate.Moved.Enum()}}}},
 		{Principal: admin, Op: &fsmpb.Query_ListJoinKeys{ListJoinKeys: &fsmpb.ListJoinKeys{}}},
 		{Principal: &fsmpb.Principal{ApiKey: []byte{0}}, Op: &fsmpb.Query_CheckPrincipal{CheckPrincipal: &fsmpb.CheckPrincipal{Right: &fsmpb.Right{Verb: 99, Pattern: "*"}, Admins: true}}},
 	} {

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/idempotency"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
@@ -41,7 +43,7 @@ func (s *scenario) wantKeyStorage(caller uint64, records, positions, indexed int
 	s.t.Helper()
 	v := s.fsm.View()
 	defer v.Close()
-	got := [...]int{int(v.count(store.Results(caller))), int(v.count(store.ResultsOf(caller))), len(s.fsm.state.results.keyIndex.places)}
+	got := [...]int{int(v.Count(store.Results(caller))), int(v.Count(store.ResultsOf(caller))), len(s.fsm.state.results.KeyIndex.Places)}
 	if want := [...]int{records, positions, indexed}; got != want {
 		s.t.Errorf("records, stored positions and indexed keys are %d, want %d", got, want)
 	}
@@ -67,7 +69,7 @@ func TestKeysBeyondTheLimitLastTwoMinutes(t *testing.T) {
 	s.run("tick 2m\n----\n")
 	s.wantReplays(0, 500, 500)
 	s.run("tick 1s\n----\n")
-	s.wantKeyStorage(1, 100, 0, MaxIdempotencyKeys)
+	s.wantKeyStorage(1, 100, 0, limits.MaxIdempotencyKeys)
 	s.run("tick 7m58s\n----\n")
 	s.wantReplays(500, 700, 200)
 	s.wantReplays(499, 500, 0)
@@ -84,10 +86,10 @@ func TestKeysBeyondTheLimitLastTwoMinutes(t *testing.T) {
 func TestKeysThatDoNotFitTheIndexAreFound(t *testing.T) {
 	s := newScenario(t)
 	s.run("create-queue q\n----\n")
-	index := &s.fsm.state.results.keyIndex
-	s.fsm.state.budget.indexedKeys = 11
-	name := append(binary.BigEndian.AppendUint64(nil, s.fsm.state.queues["q"].rec.Id), '3')
-	index.places[hashOfName(1, name)] = 0 // as if another key had the same hash
+	index := &s.fsm.state.results.KeyIndex
+	s.fsm.state.budget.IndexedKeys = 11
+	name := append(binary.BigEndian.AppendUint64(nil, s.fsm.state.queues["q"].Rec.Id), '3')
+	index.Places[idempotency.HashOfName(1, name)] = 0 // as if another key had the same hash
 	s.wantReplays(0, 20, 0)
 	s.wantKeyStorage(1, 11, 10, 11)
 	s.wantReplays(0, 20, 20)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
 )
 
 // With IfExists, a job takes its key until it ends, whatever the deduplication window. If the key names an open job, IGNORE stores
@@ -21,123 +22,102 @@ import (
 // A send replaces only the one job that its key names. Sends without IfExists, moves and operators can leave other open jobs with
 // that key, which go on. ONCE and AS_SIGNAL have files of their own.
 
-const byWindow = fsmpb.IfExists_BY_WINDOW
-
-// replacement is the part of a message's state that only IfExists uses.
-type replacement struct {
-	position   uint64 // among the ready messages; 0: its number
-	replacedBy uint64 // number of the newer job; 0: none. Only jobs that are leased or finished, or have steps
-	waitsFor   uint64 // number of the leased job that this one has replaced; 0: none
-	dueMS      int64  // while it waits: when its own delay ends
-}
-
-// untilLeaseEnds is the delay of a job that waits for a lease. Its timer only fires if the clock jumps by 20 years.
-var untilLeaseEnds = 2 * MaxDelay.Milliseconds()
-
-// isReplaced reports whether a job is cancelled when its lease ends.
-func (m *message) isReplaced() bool { return m.replacedBy != 0 && !m.hasSteps() }
-
 func replaces(n *fsmpb.NewMessage) bool {
 	return n.GetIfExists() == fsmpb.IfExists_REPLACE || n.GetIfExists() == fsmpb.IfExists_UPDATE
 }
 
 // yieldToNewer turns a follow-up job into a duplicate if it would replace the job that has replaced its parent. That job has
 // the newer payload.
-func (s *state) yieldToNewer(q *queue, n *fsmpb.NewMessage, parent *message) {
+func (s *state) yieldToNewer(q *queue, n *fsmpb.NewMessage, parent *jobstate.Message) {
 	if !replaces(n) {
 		return
 	}
-	newer := cmp.Or(s.keySuccessor(q, parent), parent.replacedBy)
+	newer := cmp.Or(s.keySuccessor(q, parent), parent.ReplacedBy)
 	if newer == 0 {
 		return
 	}
-	if holder := s.openJob(q, keyText(q.rec.Settings, n.Group, q.keyOf(n)), parent.number); holder != nil && holder.number == newer {
+	if holder := s.openJob(q, jobstate.KeyText(q.Rec.Settings, n.Group, q.KeyOf(n)), parent.Number); holder != nil && holder.Number == newer {
 		n.IfExists = fsmpb.IfExists_IGNORE
 	}
 }
 
-// takeOver gives a new job its key, and lets it replace the older job if there is one. It returns the time for message.at, which is
+// takeOver gives a new job its key, and lets it replace the older job if there is one. It returns the time for jobstate.Message.At, which is
 // readyAt unless the older job changes it.
-func (s *state) takeOver(q *queue, m *message, how fsmpb.IfExists, a admission, readyAt int64) int64 {
+func (s *state) takeOver(q *queue, m *jobstate.Message, how fsmpb.IfExists, a admission, readyAt int64) int64 {
 	switch older := a.older; {
-	case older == nil || older.state == dead:
-	case older.outlastsReplacement() && !endsAtOnce(older, q):
-		m.waitsFor = older.number
+	case older == nil || older.State == jobstate.Dead:
+	case older.OutlastsReplacement() && !endsAtOnce(older, q):
+		m.WaitsFor = older.Number
 	default:
-		if m.waitsFor = older.waitsFor; how == fsmpb.IfExists_UPDATE {
-			if at := cmp.Or(older.dueMS, older.at); older.deliveries == 0 || at < readyAt {
+		if m.WaitsFor = older.WaitsFor; how == fsmpb.IfExists_UPDATE {
+			if at := cmp.Or(older.DueMS, older.At); older.Deliveries == 0 || at < readyAt {
 				readyAt = at
 			}
-			m.position = older.ready().number
+			m.Position = older.Ready().Number
 		}
-		if how == fsmpb.IfExists_UPDATE && older.state == ready {
-			m.readyMS, m.left = s.firstReadyMS(q, older), s.group(q, hashOfGroup(older.group))
+		if how == fsmpb.IfExists_UPDATE && older.State == jobstate.Ready {
+			m.ReadyMS, m.Left = s.firstReadyMS(q, older), s.group(q, jobstate.HashOfGroup(older.Group))
 		}
-		older.replacedBy, m.guestOf = m.number, s.joinAsGuest(q, m, s.setsOf(older))
-		s.finish(q, older, cancelled, "")
+		older.ReplacedBy, m.GuestOf = m.Number, s.joinAsGuest(q, m, s.setsOf(older))
+		s.finish(q, older, jobstate.Cancelled, "")
 	}
-	s.freeKey(q, keyText(q.rec.Settings, m.group, a.key))
-	m.once, m.kept = how == fsmpb.IfExists_ONCE, how == fsmpb.IfExists_AS_SIGNAL
-	if m.once {
-		s.takeKey(q, m, a.key, q.rec.Settings.GetDeduplicationWindowS())
-		s.protect(q, s.now+int64(q.rec.Settings.GetDeduplicationWindowS())*1000)
+	s.freeKey(q, jobstate.KeyText(q.Rec.Settings, m.Group, a.key))
+	m.Once, m.Kept = how == fsmpb.IfExists_ONCE, how == fsmpb.IfExists_AS_SIGNAL
+	if m.Once {
+		s.takeKey(q, m, a.key, q.Rec.Settings.GetDeduplicationWindowS())
+		s.protect(q, s.Now+int64(q.Rec.Settings.GetDeduplicationWindowS())*1000)
 	} else {
 		s.takeKey(q, m, a.key, 0)
 	}
-	if m.waitsFor == 0 {
+	if m.WaitsFor == 0 {
 		if how <= fsmpb.IfExists_UPDATE && s.mustAwaitKey(q, m) {
 			return s.awaitKey(q, m, readyAt)
 		}
 		return readyAt
 	}
-	running := s.listed(q, m.waitsFor)
-	s.markReplaced(q, &running, m.number)
-	m.dueMS = max(readyAt, s.now)
-	return s.now + untilLeaseEnds
-}
-
-// outlastsReplacement reports whether the replacement of a job waits for its end.
-func (m *message) outlastsReplacement() bool {
-	return m.state == leased || m.hasSteps() && m.waitsFor == 0
+	running := s.listed(q, m.WaitsFor)
+	s.markReplaced(q, &running, m.Number)
+	m.DueMS = max(readyAt, s.Now)
+	return s.Now + jobstate.UntilLeaseEnds
 }
 
 // freeKey takes a key away from the job that has it. The key still finds that job through the index.
 func (s *state) freeKey(q *queue, text string) {
 	switch k := s.takenKey(q, text); {
-	case k.number == 0:
-	case k.until != 0:
-		s.endWindow(q, k.moment(), text)
+	case k.Number == 0:
+	case k.Until != 0:
+		s.endWindow(q, k.Moment(), text)
 	default:
-		holder := s.listed(q, k.number)
+		holder := s.listed(q, k.Number)
 		s.freeUnique(q, &holder)
-		s.addToIndex(q, holder.number, indexEntry{text, false})
+		s.addToIndex(q, holder.Number, jobstate.IndexEntry{text, false})
 		s.storeState(q, &holder)
 	}
 }
 
 // endWait lets the job that waits for the lease of an older one go on. It may have been cancelled or returned in the meantime.
-func (s *state) endWait(q *queue, older *message, outcome fsmpb.MessageState) {
-	m, ok := s.stored(q, older.replacedBy)
-	if isInterrupted := outcome == cancelled && q.isInterruptible(older); older.hasSteps() && !isInterrupted {
-		older.replacedBy = 0
+func (s *state) endWait(q *queue, older *jobstate.Message, outcome fsmpb.MessageState) {
+	m, ok := s.stored(q, older.ReplacedBy)
+	if isInterrupted := outcome == jobstate.Cancelled && q.IsInterruptible(older); older.HasSteps() && !isInterrupted {
+		older.ReplacedBy = 0
 	}
-	if !ok || m.waitsFor != older.number {
+	if !ok || m.WaitsFor != older.Number {
 		return
 	}
 	s.leave(q, &m)
-	if outcome == cancelled {
-		m.guestOf = s.joinAsGuest(q, &m, s.setsOf(older))
+	if outcome == jobstate.Cancelled {
+		m.GuestOf = s.joinAsGuest(q, &m, s.setsOf(older))
 	}
-	m.waitsFor = 0
-	s.enter(q, &m, delayed, s.now) // a dead job or a compensation can still be in its way
+	m.WaitsFor = 0
+	s.enter(q, &m, jobstate.Delayed, s.Now) // a dead job or a compensation can still be in its way
 }
 
 // enterWhenDue ends the wait of a replacement that has left its state. Its own delay still applies.
-func (s *state) enterWhenDue(q *queue, m *message) {
-	m.at, m.waitsFor, m.dueMS = max(m.dueMS, s.now), 0, 0
-	if m.at > s.now {
-		s.enter(q, m, delayed, m.at)
+func (s *state) enterWhenDue(q *queue, m *jobstate.Message) {
+	m.At, m.WaitsFor, m.DueMS = max(m.DueMS, s.Now), 0, 0
+	if m.At > s.Now {
+		s.enter(q, m, jobstate.Delayed, m.At)
 	} else {
-		s.enter(q, m, ready, 0)
+		s.enter(q, m, jobstate.Ready, 0)
 	}
 }

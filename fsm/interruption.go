@@ -1,6 +1,10 @@
 package fsm
 
-import "github.com/fastqueue/fastqueue/fsm/fsmpb"
+import (
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
+)
 
 // In an interruptible queue, a stop needs no wait to take effect, and a replacement is a stop. What follows depends on the job:
 //
@@ -17,35 +21,25 @@ import "github.com/fastqueue/fastqueue/fsm/fsmpb"
 // stopByReplacement is the reason for a job that a newer one has replaced.
 const stopByReplacement = "replaced"
 
-// isInterruptible reports whether these rules apply to a job of q. Sagas and dead letters have their own rules for stops.
-func (q *queueRecord) isInterruptible(m *message) bool {
-	return q.rec.Settings.GetInterruptible() != 0 && !m.isSaga() && m.source == "" && !m.shielded
-}
-
 // shieldsChildren reports whether a call works for a saga. Its own options make its job one only after the call.
 func (s *state) shieldsChildren(c *call) bool {
-	return c.Rollback != nil || c.parent.isSaga() || c.parent.shielded
-}
-
-// isInterrupted reports whether a job should end its run, and must not begin another one.
-func (q *queueRecord) isInterrupted(m *message) bool {
-	return m.hasPendingStop() && q.isInterruptible(m)
+	return c.Rollback != nil || c.parent.IsSaga() || c.parent.Shielded
 }
 
 // endsAtOnce reports whether a stop cancels a job without its handler.
-func endsAtOnce(m *message, q *queue) bool {
-	return q.isInterruptible(m) && (m.state == ready || m.state == delayed) && m.waitsOn == noWait && m.stop != stopRecorded
+func endsAtOnce(m *jobstate.Message, q *queue) bool {
+	return q.IsInterruptible(m) && (m.State == jobstate.Ready || m.State == jobstate.Delayed) && m.WaitsOn == jobstate.NoWait && m.Stop != jobstate.StopRecorded
 }
 
 // isInterruptedRun reports whether r ends the run of an interrupted job. r is nil if the lease has expired.
-func isInterruptedRun(q *queue, m *message, r *fsmpb.MessageReturn) bool {
-	return q.isInterrupted(m) && !isID(r.GetReceipt())
+func isInterruptedRun(q *queue, m *jobstate.Message, r *fsmpb.MessageReturn) bool {
+	return q.IsInterrupted(m) && !jobid.IsID(r.GetReceipt())
 }
 
 // markReplaced lets a job know the replacement that waits for its end, and stores its state.
-func (s *state) markReplaced(q *queue, m *message, newer uint64) {
-	if m.replacedBy = newer; q.isInterruptible(m) && (m.state == leased || m.waitsOn != noWait) {
-		s.stopJob(q, m, stopText(stopByReplacement, ""))
+func (s *state) markReplaced(q *queue, m *jobstate.Message, newer uint64) {
+	if m.ReplacedBy = newer; q.IsInterruptible(m) && (m.State == jobstate.Leased || m.WaitsOn != jobstate.NoWait) {
+		s.stopJob(q, m, jobstate.StopText(stopByReplacement, ""))
 	} else {
 		s.storeState(q, m)
 	}

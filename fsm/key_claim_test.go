@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/codec"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
 )
 
 // claimRun is a worker whose job type declares the body of a job as its key. It knows none of the rules of claims.
@@ -29,7 +31,7 @@ func (r *claimRun) newMessage() *fsmpb.NewMessage {
 func (r *claimRun) send() {
 	n := r.newMessage()
 	if r.IntN(3) == 0 {
-		n.Key, n.IfExists, n.NeedsLevel_4 = contentOf(n.Content).Body, r.how, true
+		n.Key, n.IfExists, n.NeedsLevel_4 = codec.ContentOf(n.Content).Body, r.how, true
 	}
 	r.apply(&fsmpb.Command{Op: &fsmpb.Command_SendMessage{SendMessage: &fsmpb.SendMessage{Queue: "q", Messages: []*fsmpb.NewMessage{n}}}})
 }
@@ -66,7 +68,7 @@ func (r *claimRun) work() {
 	case r.how == fsmpb.IfExists_ONCE && d.Message.Parent != nil && r.IntN(8) == 0:
 		end.Dead, r.dead = true, append(r.dead, &fsmpb.Receipt{Number: receipt.Number})
 	case d.Message.Key == "" && !d.Message.Claimed:
-		end.Claim = &fsmpb.Claim{Key: contentOf(d.Message.Content).Body, IfExists: r.how}
+		end.Claim = &fsmpb.Claim{Key: codec.ContentOf(d.Message.Content).Body, IfExists: r.how}
 	case d.StepCount == 0 && r.callsLeft > 0 && r.IntN(2) == 0:
 		r.callsLeft--
 		end.Wait = &fsmpb.Wait{Kind: fsmpb.StepKind_CALL, Name: "parts", Queue: "q", Children: []*fsmpb.NewMessage{r.newMessage(), r.newMessage()}}
@@ -79,7 +81,7 @@ func (r *claimRun) work() {
 	}
 	c := &fsmpb.ReturnMessage{Queue: "q", Returns: []*fsmpb.MessageReturn{end}}
 	returned := r.apply(&fsmpb.Command{Op: &fsmpb.Command_ReturnMessage{ReturnMessage: c}})[0].GetReturn().Messages[0]
-	if end.Claim != nil && returned.State == delayed {
+	if end.Claim != nil && returned.State == jobstate.Delayed {
 		r.waited++
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"iter"
 	"math"
 
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
@@ -17,17 +18,17 @@ const indexWindowJobs = 4
 // indexedKey names the open or the ended jobs with one key in a queue.
 type indexedKey struct {
 	queue uint64
-	indexEntry
+	jobstate.IndexEntry
 }
 
 // newestWithKey returns the highest number among the open or the ended jobs with a key, or 0. It
 // passes over the job with the number except.
-func (s *state) newestWithKey(q *queue, e indexEntry, except uint64) uint64 {
-	if q.rec.KeyIndex == nil || *e.counter(q.rec.KeyIndex) == 0 || !s.batch.MayBeIndexed(q.rec.Id, e.text, e.ended) {
+func (s *state) newestWithKey(q *queue, e jobstate.IndexEntry, except uint64) uint64 {
+	if q.Rec.KeyIndex == nil || *e.Counter(q.Rec.KeyIndex) == 0 || !s.Batch.MayBeIndexed(q.Rec.Id, e.Text, e.Ended) {
 		return 0
 	}
 	scan := func(from uint64, count int) []uint64 { return s.scanIndex(q, e, from, count) }
-	w := s.indexWindow(indexedKey{q.rec.Id, e})
+	w := s.indexWindow(indexedKey{q.Rec.Id, e})
 	number, found := w.first(scan)
 	if found && number == except {
 		w.pop()
@@ -38,7 +39,7 @@ func (s *state) newestWithKey(q *queue, e indexEntry, except uint64) uint64 {
 }
 
 // newestBefore is newestWithKey for the jobs that are older than one job.
-func (s *state) newestBefore(q *queue, e indexEntry, job uint64) uint64 {
+func (s *state) newestBefore(q *queue, e jobstate.IndexEntry, job uint64) uint64 {
 	if number := s.newestWithKey(q, e, job); number < job {
 		return number
 	}
@@ -49,7 +50,7 @@ func (s *state) newestBefore(q *queue, e indexEntry, job uint64) uint64 {
 }
 
 // jobsWithKey yields up to maxSharedKeys open or ended jobs with a key, from newest to oldest.
-func (s *state) jobsWithKey(q *queue, e indexEntry) iter.Seq[uint64] {
+func (s *state) jobsWithKey(q *queue, e jobstate.IndexEntry) iter.Seq[uint64] {
 	return func(yield func(uint64) bool) {
 		number := s.newestWithKey(q, e, 0)
 		for left := maxSharedKeys; left > 0 && number != 0 && yield(number); left-- {
@@ -59,9 +60,9 @@ func (s *state) jobsWithKey(q *queue, e indexEntry) iter.Seq[uint64] {
 }
 
 // scanIndex returns some jobs with a key, from a number downwards.
-func (s *state) scanIndex(q *queue, e indexEntry, from uint64, count int) (numbers []uint64) {
-	_, upper := store.IndexedUnder(q.rec.Id, e.text, e.ended)
-	s.batch.Scan(store.IndexKey(q.rec.Id, e.text, e.ended, from), upper, func(key, _ []byte) bool {
+func (s *state) scanIndex(q *queue, e jobstate.IndexEntry, from uint64, count int) (numbers []uint64) {
+	_, upper := store.IndexedUnder(q.Rec.Id, e.Text, e.Ended)
+	s.Batch.Scan(store.IndexKey(q.Rec.Id, e.Text, e.Ended, from), upper, func(key, _ []byte) bool {
 		numbers = append(numbers, store.IndexedNumber(key))
 		return len(numbers) < count
 	})

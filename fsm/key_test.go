@@ -49,16 +49,16 @@ func TestExpiredKeysDoNotBlockOtherQueues(t *testing.T) {
 		t.Errorf("the last key was not free at once, or was not taken again: %v, %v", first, again)
 	}
 	q := d.fsm.state.queues["keys"]
-	if q.rec.Keys < 4*perEntry || d.fsm.NextDue() > d.fsm.Now() {
-		t.Errorf("%d records are left after one entry, and the next timer expires in %d ms", q.rec.Keys, d.fsm.NextDue()-d.fsm.Now())
+	if q.Rec.Keys < 4*perEntry || d.fsm.NextDue() > d.fsm.Now() {
+		t.Errorf("%d records are left after one entry, and the next timer expires in %d ms", q.Rec.Keys, d.fsm.NextDue()-d.fsm.Now())
 	}
 	for entries := 1; d.fsm.NextDue() <= d.fsm.Now(); entries++ {
 		if d.apply(&fsmpb.Command{Op: &fsmpb.Command_Tick{Tick: &fsmpb.Tick{}}}); entries > 6 {
-			t.Fatalf("%d records are left after %d entries", q.rec.Keys, entries)
+			t.Fatalf("%d records are left after %d entries", q.Rec.Keys, entries)
 		}
 	}
-	if q.rec.Keys != 1 {
-		t.Errorf("%d records are left, want that of the new message", q.rec.Keys)
+	if q.Rec.Keys != 1 {
+		t.Errorf("%d records are left, want that of the new message", q.Rec.Keys)
 	}
 	checkCounters(t, d.fsm)
 }

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoregistry"
 	"google.golang.org/protobuf/types/descriptorpb"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -136,21 +137,21 @@ func TestRaiseLevel(t *testing.T) {
 	raise := func(level uint32) string {
 		return apply(&fsmpb.Command{Op: &fsmpb.Command_RaiseLevel{RaiseLevel: &fsmpb.RaiseLevel{Level: level}}})
 	}
-	if raise(MaxLevel) != CodeInvalid {
+	if raise(MaxLevel) != errcode.Invalid {
 		t.Error("a cluster needs no first command")
 	}
 	apply(&fsmpb.Command{Op: &fsmpb.Command_InitCluster{InitCluster: &fsmpb.InitCluster{
 		Cluster: &fsmpb.Cluster{Id: "c", Level: MinLevel}, Member: &fsmpb.Member{Id: "n1-a", Version: "v7.1", MaxLevel: MaxLevel + 1},
 	}}})
 	put(&fsmpb.Member{Id: "n2-a", MaxLevel: MinLevel})
-	if raise(MaxLevel) != CodeInvalid || f.Level() != MinLevel {
+	if raise(MaxLevel) != errcode.Invalid || f.Level() != MinLevel {
 		t.Error("the level rises although n2 does not support it")
 	}
 	put(&fsmpb.Member{Id: "n2-a", Version: "v7.1", MaxLevel: MaxLevel + 1})
 	if code := raise(MaxLevel); code != "" || f.Level() != MaxLevel {
 		t.Errorf("the level is %d: %s", f.Level(), code)
 	}
-	if raise(MaxLevel) != CodeInvalid {
+	if raise(MaxLevel) != errcode.Invalid {
 		t.Error("the level rises to the same level")
 	}
 	defer func() {

@@ -1,9 +1,9 @@
 package fsm
 
 import (
-	"slices"
-
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
+	"github.com/fastqueue/fastqueue/fsm/internal/queuestate"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
@@ -32,66 +32,27 @@ type limiter struct {
 	lastRate *fsmpb.GroupRate
 }
 
-// freeRoom is how many more jobs a limiter allows, in all or of one group.
-type freeRoom struct {
-	jobs    uint64
-	limit   string // if jobs is 0: which limit is reached, as a name from why.go
-	untilMS int64  // when that limit ends; 0: unknown
-}
-
-// stepOfSecond returns the rate that spreads a limiter's max_per_second over the second.
-//
-// If all jobs of a second started together, a few milliseconds of jitter would put two such bursts
-// into one second of the API, which would see twice the rate. So each tenth of a second allows an
-// eighth of the rate, rounded up. With 8 jobs a second, the API then sees at most 9. The two spare
-// tenths make up for the time that it takes to wake a worker.
-func stepOfSecond(settings *fsmpb.QueueSettings) rate {
-	return rate{limit: (settings.GetMaxPerSecond() + 7) / 8, periodMS: 100}
-}
-
-// roomOfLimiter returns the free room of a limiter.
-func roomOfLimiter(rec *fsmpb.Queue, now int64) freeRoom {
-	limits, leased := queueRecord{rec: rec}, rec.Limiter.Leased
-	starts, nextStart := limits.allowed(now)
-	if rec.Settings.GetMaxPerSecond() > 0 {
-		inStep, nextStep := stepOfSecond(rec.Settings).allows(rec.Recent, now)
-		starts, nextStart = min(starts, inStep), max(nextStart, nextStep)
-	}
-	switch leases := limits.room(); {
-	case rec.Settings.GetPaused() != 0:
-		return freeRoom{limit: BlockedByQueuePause}
-	case rec.Pause != nil:
-		return freeRoom{limit: BlockedByJobPause, untilMS: rec.Pause.UntilMs}
-	case leased >= leases:
-		return freeRoom{limit: BlockedByLeases}
-	case starts == 0:
-		return freeRoom{limit: BlockedByRate, untilMS: nextStart}
-	default:
-		return freeRoom{jobs: min(leases-leased, starts)}
-	}
-}
-
-func (l *limiter) line() line { return l.q.rec.Limiter.Line }
+func (l *limiter) line() queuestate.Line { return l.q.Rec.Limiter.Line }
 
 // countJob counts a job of a member that enters (1) or leaves (-1) a state.
 func (l *limiter) countJob(state fsmpb.MessageState, n int) {
 	switch state {
-	case leased:
-		l.q.rec.Limiter.Leased += uint64(n)
-	case ready:
-		l.q.rec.Limiter.Ready += uint64(n)
+	case jobstate.Leased:
+		l.q.Rec.Limiter.Leased += uint64(n)
+	case jobstate.Ready:
+		l.q.Rec.Limiter.Ready += uint64(n)
 	}
 }
 
 // countMember counts all jobs of a member when they begin (1) or cease (-1) to be those of the limiter.
 func (l *limiter) countMember(q *queue, n int) {
 	l.s.touch(l.q)
-	l.countJob(leased, n*int(q.rec.Leased))
-	l.countJob(ready, n*int(q.rec.Ready))
+	l.countJob(jobstate.Leased, n*int(q.Rec.Leased))
+	l.countJob(jobstate.Ready, n*int(q.Rec.Ready))
 }
 
 func (l *limiter) share(q *queue) uint64 {
-	return l.line().share(q.rec.Id, roomOfLimiter(l.q.rec, l.s.now).jobs)
+	return l.line().Share(q.Rec.Id, queuestate.RoomOfLimiter(l.q.Rec, l.s.Now).Jobs)
 }
 
 // ask returns how many jobs a receive can take from a member. If the limiter refuses a member that
@@ -101,7 +62,7 @@ func (l *limiter) ask(q *queue) uint64 {
 	if share == 0 {
 		l.s.touch(q)
 		if l.canDeliver(q) {
-			l.q.rec.Limiter.Line = l.line().withRefused(q.rec.Id)
+			l.q.Rec.Limiter.Line = l.line().WithRefused(q.Rec.Id)
 		}
 	}
 	return share
@@ -119,19 +80,19 @@ func (l *limiter) canDeliver(q *queue) bool {
 // A change of the share wakes nobody, unless it begins or ends a turn. A number that is too high
 // costs an empty receive, and one that is too low delays the second long poll by one commit.
 func (l *limiter) deliverable(q *queue, own int64) int64 {
-	if own == 0 || waitsForTurn(l.line().ticketOf(q.rec.Id)) {
+	if own == 0 || queuestate.WaitsForTurn(l.line().TicketOf(q.Rec.Id)) {
 		return 0
 	}
 	return min(own, max(1, int64(l.share(q))))
 }
 
 // countDelivery counts every run of a job, also one after a wait, because each can call the API.
-func (l *limiter) countDelivery(q *queue, g *group) {
+func (l *limiter) countDelivery(q *queue, g *jobstate.Group) {
 	l.s.touch(l.q)
 	if !l.s.hasLevel(unreadFieldsLevel) {
-		q.rec.ServedMs = l.s.now
+		q.Rec.ServedMs = l.s.Now
 	}
-	l.q.rec.Limiter.Line = l.line().without(q.rec.Id)
+	l.q.Rec.Limiter.Line = l.line().Without(q.Rec.Id)
 	l.s.countRate(l.q)
 	l.s.countGroupRate(l.q, g)
 }
@@ -165,40 +126,24 @@ func (s *state) reviewLimiters() {
 // While that timer is late, the turns wait for it. So they never depend on which queues a command
 // happens to touch.
 func (l *limiter) review() {
-	s, rec := l.s, l.q.rec
+	s, rec := l.s, l.q.Rec
 	s.touch(l.q)
 	if len(l.line()) == 0 {
 		return
 	}
 	for _, q := range l.changed {
-		if l.line().ticketOf(q.rec.Id) != nil && !l.canDeliver(q) {
-			rec.Limiter.Line = l.line().without(q.rec.Id)
+		if l.line().TicketOf(q.Rec.Id) != nil && !l.canDeliver(q) {
+			rec.Limiter.Line = l.line().Without(q.Rec.Id)
 		}
 	}
-	if due := rec.RateDueMs; due != 0 && due <= s.now {
+	if due := rec.RateDueMs; due != 0 && due <= s.Now {
 		return
 	}
-	l.line().lapse(s.now, func(*fsmpb.Ticket) int64 { return 0 })
-	l.line().giveTurns(s.now, roomOfLimiter(rec, s.now).jobs, func(t *fsmpb.Ticket) {
+	l.line().Lapse(s.Now, func(*fsmpb.Ticket) int64 { return 0 })
+	l.line().GiveTurns(s.Now, queuestate.RoomOfLimiter(rec, s.Now).Jobs, func(t *fsmpb.Ticket) {
 		s.touch(s.byID[t.Member]) // publishes what it can deliver, and wakes its long polls
 	})
-	if due := lineDue(rec, s.now); due != 0 {
+	if due := queuestate.LineDue(rec, s.Now); due != 0 {
 		s.schedule(l.q, store.DueRate, due)
 	}
-}
-
-// lineDue returns when the line of a whole limiter needs a review, or 0. A pause has its own timer.
-func lineDue(rec *fsmpb.Queue, now int64) int64 {
-	moreAt := earliest(perSecond(0).nextExpiry(rec.Recent, now), perPeriod(rec.Settings, 0).nextExpiry(rec.InPeriod, now))
-	moreAt = earliest(moreAt, stepOfSecond(rec.Settings).nextExpiry(rec.Recent, now))
-	return line(rec.Limiter.GetLine()).due(now, moreAt)
-}
-
-// nextExpiry returns when the oldest event stops counting, or 0 if none counts.
-func (r rate) nextExpiry(recent []*fsmpb.Burst, now int64) int64 {
-	i := slices.IndexFunc(recent, func(b *fsmpb.Burst) bool { return b.LastMs+r.periodMS > now })
-	if i < 0 {
-		return 0
-	}
-	return recent[i].LastMs + r.periodMS
 }

@@ -4,18 +4,13 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/fastqueue/fastqueue/fsm/access"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
+	"github.com/fastqueue/fastqueue/fsm/internal/queuestate"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
-
-// limiterSettings are the numbers and switches that have an effect in a limiter.
-var limiterSettings = []string{
-	"limiter", "max_leased", "max_leased_per_group", "max_per_second", "max_per_period", "max_per_period_per_group", "rate_period", "paused",
-}
-
-// IsLimiterSetting reports whether a number or a switch has an effect in a limiter.
-func IsLimiterSetting(name string) bool { return slices.Contains(limiterSettings, name) }
-
-func (q *queueRecord) isLimiter() bool { return q.rec.Settings.GetLimiter() != 0 }
 
 // isMember reports whether a queue shares the limits of q.limiter.
 func (q *queue) isMember() bool { return q.limiter != nil && q.limiter.q != q }
@@ -28,70 +23,48 @@ func (q *queue) asLimiter() *limiter {
 	return q.limiter
 }
 
-// storesNothing returns an error for a topic or a limiter.
-func storesNothing(q *fsmpb.Queue) *fsmpb.Error {
-	switch {
-	case q.Settings.GetTopic() != 0:
-		return &fsmpb.Error{Code: CodeIsTopic, Queue: q.Name}
-	case q.Settings.GetLimiter() != 0:
-		return &fsmpb.Error{Code: CodeIsLimiter, Queue: q.Name}
-	}
-	return nil
-}
-
-// unfitForLimiter returns an error if these are the settings of a limiter, and one of them would have no effect.
-func unfitForLimiter(s *fsmpb.QueueSettings) *fsmpb.Error {
-	if s.GetLimiter() == 0 {
-		return nil
-	}
-	if name := uselessSetting(s, IsLimiterSetting); name != "" {
-		return &fsmpb.Error{Code: CodeLimiterSetting, Queue: name}
-	}
-	return nil
-}
-
 // checkLimitedBy checks whether a queue can join the limiter in its new settings. before is nil for a new queue.
-func (s *state) checkLimitedBy(by *caller, before, next *fsmpb.QueueSettings) *fsmpb.Error {
+func (s *state) checkLimitedBy(by *access.Caller, before, next *fsmpb.QueueSettings) *fsmpb.Error {
 	name := next.GetLimitedBy()
 	if name == "" || name == before.GetLimitedBy() {
 		return nil
 	}
 	q, err := s.queueFor(by, fsmpb.Verb_SEND, name)
 	switch {
-	case err.GetCode() == CodeQueueNotFound:
-		return &fsmpb.Error{Code: CodeLimiterNotFound, Queue: name}
+	case err.GetCode() == errcode.QueueNotFound:
+		return &fsmpb.Error{Code: errcode.LimiterNotFound, Queue: name}
 	case err != nil:
 		return err
-	case !q.isLimiter():
-		return &fsmpb.Error{Code: CodeNotALimiter, Queue: name}
-	case by.distrusts(q.rec):
-		return &fsmpb.Error{Code: CodeRegisteredQueue, Queue: name}
+	case !q.IsLimiter():
+		return &fsmpb.Error{Code: errcode.NotALimiter, Queue: name}
+	case by.Distrusts(q.Rec):
+		return &fsmpb.Error{Code: errcode.RegisteredQueue, Queue: name}
 	case next.DeleteWhenIdleS != 0:
-		return &fsmpb.Error{Code: CodeTemporaryMember, Queue: name}
-	case len(q.limiter.members) >= MaxLimiterMembers:
-		return &fsmpb.Error{Code: CodeTooManyMembers, Count: uint64(len(q.limiter.members)), Limit: MaxLimiterMembers, Queue: name}
+		return &fsmpb.Error{Code: errcode.TemporaryMember, Queue: name}
+	case len(q.limiter.members) >= limits.MaxLimiterMembers:
+		return &fsmpb.Error{Code: errcode.TooManyMembers, Count: uint64(len(q.limiter.members)), Limit: limits.MaxLimiterMembers, Queue: name}
 	}
 	return nil
 }
 
 // adviseMissingGroup warns if a job has run without any limit of its limiter, because all of them are for groups.
-func (s *state) adviseMissingGroup(q *queue, m *message) {
-	if m.group != "" || !q.isMember() {
+func (s *state) adviseMissingGroup(q *queue, m *jobstate.Message) {
+	if m.Group != "" || !q.isMember() {
 		return
 	}
 	l := q.limiter.q
-	settings := l.rec.Settings
-	limitsAll := settings.MaxPerSecond > 0 || settings.MaxPerPeriod > 0 || settings.MaxLeased > 0 && settings.MaxLeased < MaxLeasesPerQueue
+	settings := l.Rec.Settings
+	limitsAll := settings.MaxPerSecond > 0 || settings.MaxPerPeriod > 0 || settings.MaxLeased > 0 && settings.MaxLeased < limits.MaxLeasesPerQueue
 	if l.limitsGroups() && !limitsAll {
-		s.warn(WarnLimiterNeedsGroup, l.rec.Name)
+		s.warn(errcode.WarnLimiterNeedsGroup, l.Rec.Name)
 	}
 }
 
 // loadMembers runs when all queues are loaded.
 func (s *state) loadMembers() {
 	for _, id := range slices.Sorted(maps.Keys(s.byID)) {
-		if q := s.byID[id]; !q.isLimiter() {
-			s.limiterNamed(q.rec.Settings.GetLimitedBy()).add(q)
+		if q := s.byID[id]; !q.IsLimiter() {
+			s.limiterNamed(q.Rec.Settings.GetLimitedBy()).add(q)
 		}
 	}
 }
@@ -109,7 +82,7 @@ func (s *state) limiterNamed(name string) *limiter {
 // joining would otherwise pass any quota.
 func (s *state) setLimiter(q *queue, name string) {
 	before, next := q.limiter, s.limiterNamed(name)
-	if q.isLimiter() || next == before {
+	if q.IsLimiter() || next == before {
 		return
 	}
 	before.remove(q)
@@ -118,7 +91,7 @@ func (s *state) setLimiter(q *queue, name string) {
 		return
 	}
 	next.countMember(q, 1)
-	if q.rec.Leased > 0 {
+	if q.Rec.Leased > 0 {
 		next.recheckGroups()
 	}
 }
@@ -138,19 +111,19 @@ func (l *limiter) remove(q *queue) {
 	}
 	l.countMember(q, -1)
 	q.limiter, l.members = nil, slices.DeleteFunc(l.members, func(other *queue) bool { return other == q })
-	l.q.rec.Limiter.Line = l.line().without(q.rec.Id)
+	l.q.Rec.Limiter.Line = l.line().Without(q.Rec.Id)
 	l.membersChanged(-1)
 	l.recheckGroups()
 }
 
 func (l *limiter) membersChanged(n int32) {
-	l.s.needs.add(l.q.rec.Name, needOfMember, n)
+	l.s.needs.Add(l.q.Rec.Name, queuestate.NeedOfMember, n)
 	names := make([]string, len(l.members))
 	for i, q := range l.members {
-		names[i] = q.rec.Name
+		names[i] = q.Rec.Name
 	}
 	slices.Sort(names)
-	l.q.published.members.Store(&names)
+	l.q.published.Members.Store(&names)
 }
 
 // rejectsDelete returns an error while a queue depends on the limiter. l can be nil.
@@ -158,9 +131,9 @@ func (l *limiter) rejectsDelete() *fsmpb.Error {
 	switch {
 	case l == nil:
 	case len(l.members) > 0:
-		return &fsmpb.Error{Code: CodeHasMembers, Count: uint64(len(l.members))}
-	case l.q.rec.GroupRates.GetLines() > 0: // recheckGroups has not reached them yet
-		return reject(CodeStillReleasing)
+		return &fsmpb.Error{Code: errcode.HasMembers, Count: uint64(len(l.members))}
+	case l.q.Rec.GroupRates.GetLines() > 0: // recheckGroups has not reached them yet
+		return errcode.Reject(errcode.StillReleasing)
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/queuestate"
 )
 
 func customers(n int) (groups []string) {
@@ -107,7 +108,7 @@ func TestPausedMemberIdlesNoGroup(t *testing.T) {
 			f.must(updateQueue(&fsmpb.UpdateQueue{Name: "slow", Paused: new(uint32(0))}))
 			f.idleGroups(3_000 + r.Int64N(5_000))
 			f.must(updateQueue(&fsmpb.UpdateQueue{Name: "slow", Paused: new(uint32(1))}))
-			f.idleGroups(firstTurnMS)
+			f.idleGroups(queuestate.FirstTurnMS)
 			if idle := f.idleGroups(2_000); idle > 0 {
 				t.Fatalf("%.1f groups are idle beside a paused member", idle)
 			}
@@ -122,7 +123,7 @@ func blockedLimiter(t *testing.T, block *fsmpb.UpdateQueue) (*flood, *floodMembe
 	m := &floodMember{name: "a", groups: customers(groups), slots: 2 * groups, runMS: 1_000}
 	f.join(m, 2)
 	f.step()
-	if waiting := f.fsm.state.queues["a"].rec.WaitingGroups; waiting != groups {
+	if waiting := f.fsm.state.queues["a"].Rec.WaitingGroups; waiting != groups {
 		t.Fatalf("%d of %d groups wait", waiting, groups)
 	}
 	f.must(updateQueue(block))

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/codec"
 )
 
 // crowdedQueue is a queue that is full or over its share, and in which only a few jobs send to another queue.
@@ -100,11 +101,11 @@ func (c crowd) run(t *testing.T, limits *fsmpb.QueueSettings, limitedBy string) 
 				}
 			}
 			running[q.name] = waiting
-			hasWaited = hasWaited || len(f.fsm.state.queues[q.name].rec.FullTargets) > 0
+			hasWaited = hasWaited || len(f.fsm.state.queues[q.name].Rec.FullTargets) > 0
 		}
 	}
 	for _, q := range c.queues {
-		left += uint64(bitIf(q.hasWorker, 1)) * f.fsm.state.queues[q.name].length()
+		left += uint64(codec.BitIf(q.hasWorker, 1)) * f.fsm.state.queues[q.name].Length()
 	}
 	for _, problem := range f.fsm.Verify() {
 		t.Errorf("the state is damaged: %v", problem)

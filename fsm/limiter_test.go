@@ -9,7 +9,12 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/codec"
+	"github.com/fastqueue/fastqueue/fsm/internal/published"
+	"github.com/fastqueue/fastqueue/fsm/internal/queuestate"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // flood plays the leader and the workers of members whose backlogs never end. Like the leader, it
@@ -30,7 +35,7 @@ type floodMember struct {
 	isDead   bool // its worker
 	combines bool // its worker acknowledges a job and receives the next one in one log entry
 
-	published *published
+	published *published.Queue
 	running   []floodJob
 	served    map[string]int // by group
 }
@@ -73,12 +78,12 @@ func (f *flood) must(commands ...*fsmpb.Command) []*fsmpb.Result {
 func (f *flood) join(m *floodMember, backlog int) {
 	create := createQueue(m.name)
 	settings := create.GetCreateQueue().Settings
-	settings.LimitedBy, settings.VisibilityTimeoutS, settings.Fifo = "api", endlessLeaseS, uint32(bitIf(m.fifo, 1))
+	settings.LimitedBy, settings.VisibilityTimeoutS, settings.Fifo = "api", endlessLeaseS, uint32(codec.BitIf(m.fifo, 1))
 	f.must(create)
 	for _, group := range m.groups {
 		f.must(sendToGroup(m.name, group, backlog))
 	}
-	m.served, m.published, f.members = map[string]int{}, f.fsm.shared.queue(m.name), append(f.members, m)
+	m.served, m.published, f.members = map[string]int{}, f.fsm.published.Queue(m.name), append(f.members, m)
 }
 
 // step passes some time. It acknowledges and replaces the jobs that have ended, and serves the long polls.
@@ -112,7 +117,7 @@ func (f *flood) serveLongPolls() bool {
 	var commands []*fsmpb.Command
 	var receivers []*floodMember
 	for _, m := range f.members {
-		if !m.isDead && len(m.running) < m.slots && m.published.ready.Load() > 0 {
+		if !m.isDead && len(m.running) < m.slots && m.published.Ready.Load() > 0 {
 			commands, receivers = append(commands, receive(m.name, m.slots-len(m.running))), append(receivers, m)
 		}
 	}
@@ -145,7 +150,7 @@ func (f *flood) run(jobs int) {
 	for goal, last, lastMS := f.ended+jobs, f.ended, f.now; f.ended < goal; f.step() {
 		if f.ended > last {
 			last, lastMS = f.ended, f.now
-		} else if f.now-lastMS > 2*laterTurnMS {
+		} else if f.now-lastMS > 2*queuestate.LaterTurnMS {
 			f.tb.Fatalf("no job has ended for two minutes, after %d", f.ended)
 		}
 	}
@@ -176,7 +181,7 @@ func TestFloodStarvesNoMemberOrGroup(t *testing.T) {
 			for _, m := range f.members {
 				clear(m.served)
 			}
-			for until := f.now + laterTurnMS; f.now < until; { // fast members end 600 jobs before a slow one ends three
+			for until := f.now + queuestate.LaterTurnMS; f.now < until; { // fast members end 600 jobs before a slow one ends three
 				f.run(600)
 			}
 			for _, m := range f.members {
@@ -213,29 +218,29 @@ func TestLimiterOutlastsTheWaitsOfAFormerMember(t *testing.T) {
 		m.groups = append(m.groups, fmt.Sprint(i))
 	}
 	f.join(m, 2)
-	for m.published.ready.Load() > 0 {
+	for m.published.Ready.Load() > 0 {
 		f.must(receive("a", 100))
 	}
 	f.must(updateQueue(&fsmpb.UpdateQueue{Name: "a", LimitedBy: new("")}))
-	if err := f.apply(deleteQueue("api"))[0].Error; err.GetCode() != CodeStillReleasing {
+	if err := f.apply(deleteQueue("api"))[0].Error; err.GetCode() != errcode.StillReleasing {
 		t.Fatalf("a limiter for which groups still wait was deleted: %v", err)
 	}
 	for f.fsm.NextDue() <= f.now {
 		f.must(tick())
 	}
 	f.must(deleteQueue("api"))
-	if ready := m.published.ready.Load(); ready != accounts {
+	if ready := m.published.Ready.Load(); ready != accounts {
 		t.Errorf("the former member can deliver %d of %d jobs", ready, accounts)
 	}
 }
 
 func TestLimiterHasAtMost100Members(t *testing.T) {
-	f := newFlood(t, &fsmpb.QueueSettings{}, MaxLimiterMembers, 0)
+	f := newFlood(t, &fsmpb.QueueSettings{}, limits.MaxLimiterMembers, 0)
 	f.must(createQueue("late"))
 	join := func() *fsmpb.Error {
 		return f.apply(updateQueue(&fsmpb.UpdateQueue{Name: "late", LimitedBy: new("api")}))[0].Error
 	}
-	if err := join(); err.GetCode() != CodeTooManyMembers || err.Count != 100 {
+	if err := join(); err.GetCode() != errcode.TooManyMembers || err.Count != 100 {
 		t.Fatalf("one more member gets %v", err)
 	}
 	f.must(deleteQueue("m0"))
@@ -247,8 +252,8 @@ func TestLimiterHasAtMost100Members(t *testing.T) {
 // A job with many steps that send must not pass a limit without end.
 func TestRunningMemberWaitsAtTheHardLimit(t *testing.T) {
 	for limit, check := range map[string]func(*queue) bool{
-		"max_length": func(q *queue) bool { return q.length() >= minHardLength && q.length() <= minHardLength+5 },
-		"max_bytes":  func(q *queue) bool { return q.quota.isAt(forContinuing) && !q.quota.isAt(forContinuing+1) },
+		"max_length": func(q *queue) bool { return q.Length() >= minHardLength && q.Length() <= minHardLength+5 },
+		"max_bytes":  func(q *queue) bool { return q.Quota.IsAt(forContinuing) && !q.Quota.IsAt(forContinuing+1) },
 	} {
 		s := newScenario(t)
 		s.command("create-queue api limiter=1")
@@ -269,7 +274,7 @@ func TestRunningMemberWaitsAtTheHardLimit(t *testing.T) {
 			s.command("update-queue a limited-by=api")
 		}
 		if q := s.fsm.state.queues["target"]; !check(q) {
-			t.Errorf("with %s, the target has %d jobs and %d bytes", limit, q.length(), q.rec.OpenBytes)
+			t.Errorf("with %s, the target has %d jobs and %d bytes", limit, q.Length(), q.Rec.OpenBytes)
 		}
 	}
 }

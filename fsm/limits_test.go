@@ -7,7 +7,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
@@ -23,45 +25,45 @@ func TestLimits(t *testing.T) {
 		set   func(n int) // pretends that there are n
 		op    *fsmpb.Command
 	}{
-		{CodeTooManyQueues, MaxQueues, func(n int) { pad(state.queues, n) },
+		{errcode.TooManyQueues, limits.MaxQueues, func(n int) { pad(state.queues, n) },
 			&fsmpb.Command{Op: &fsmpb.Command_CreateQueue{CreateQueue: &fsmpb.CreateQueue{Name: "one-more"}}}},
-		{CodeTooManyUsers, MaxUsers, func(n int) { pad(state.accounts.users, n) },
+		{errcode.TooManyUsers, limits.MaxUsers, func(n int) { pad(state.accounts.Users, n) },
 			&fsmpb.Command{Op: &fsmpb.Command_RegisterUser{RegisterUser: &fsmpb.RegisterUser{Name: "one-more"}}}},
-		{CodeTooManyAPIKeys, MaxAPIKeys, func(n int) { pad(state.accounts.apiKeys, n) },
+		{errcode.TooManyAPIKeys, limits.MaxAPIKeys, func(n int) { pad(state.accounts.APIKeys, n) },
 			&fsmpb.Command{Op: &fsmpb.Command_CreateApiKey{CreateApiKey: &fsmpb.CreateAPIKey{Name: "one-more", Hash: hashOf("one-more")}}}},
-		{CodeTooManyJoinTokens, MaxJoinKeys, func(n int) {
-			state.accounts.keys = &fsmpb.Keys{}
+		{errcode.TooManyJoinTokens, limits.MaxJoinKeys, func(n int) {
+			state.accounts.Keys = &fsmpb.Keys{}
 			for i := range n {
-				state.accounts.keys.JoinKeys = append(state.accounts.keys.JoinKeys, &fsmpb.JoinKey{Id: fmt.Sprint(i), Key: []byte("key")})
+				state.accounts.Keys.JoinKeys = append(state.accounts.Keys.JoinKeys, &fsmpb.JoinKey{Id: fmt.Sprint(i), Key: []byte("key")})
 			}
 		}, &fsmpb.Command{Op: &fsmpb.Command_PutJoinKey{PutJoinKey: &fsmpb.PutJoinKey{JoinKey: &fsmpb.JoinKey{Id: "one-more", Key: []byte("key")}}}}},
-		{CodeTooManyTasks, MaxTasks, func(n int) {
+		{errcode.TooManyTasks, limits.MaxTasks, func(n int) {
 			state.tasks = make([]*fsmpb.Task, n)
 			for i := range n {
 				state.tasks[i] = &fsmpb.Task{Id: uint64(i)}
 			}
 		}, &fsmpb.Command{Op: &fsmpb.Command_CreateTask{CreateTask: &fsmpb.CreateTask{Queue: "q", Filter: &fsmpb.MessageFilter{}}}}},
-		{CodeTooManyQuotas, MaxQuotas, func(n int) {
-			state.quotas.sorted = nil
+		{errcode.TooManyQuotas, limits.MaxQuotas, func(n int) {
+			state.quotas.Sorted = nil
 			for i := range n {
-				state.quotas.sorted = append(state.quotas.sorted, state.quotas.add(&fsmpb.Quota{Prefix: fmt.Sprintf("%05d", i)}))
+				state.quotas.Sorted = append(state.quotas.Sorted, state.quotas.Add(&fsmpb.Quota{Prefix: fmt.Sprintf("%05d", i)}))
 			}
 		}, limitBytes("team.", 1)},
-		{CodeTooManySets, MaxSets, func(n int) {
+		{errcode.TooManySets, limits.MaxSets, func(n int) {
 			clear(state.sets.byID)
 			for i := range uint64(n) {
 				state.sets.byID[1<<32+i] = nil
 			}
 		}, createSet("one-more", "q")},
-		{CodeTooManySchedules, MaxSchedules + MaxQueues, func(n int) {
-			state.schedules.list = slices.Repeat([]*fsmpb.Schedule{{Name: "of-a-customer"}}, n)
+		{errcode.TooManySchedules, limits.MaxSchedules + limits.MaxQueues, func(n int) {
+			state.schedules.List = slices.Repeat([]*fsmpb.Schedule{{Name: "of-a-customer"}}, n)
 		}, &fsmpb.Command{Op: &fsmpb.Command_CreateSchedule{CreateSchedule: &fsmpb.CreateSchedule{
 			Schedule: &fsmpb.Schedule{Name: "q", Queue: "q", Message: &fsmpb.NewMessage{}},
 		}}}},
-		{CodeTooManySchedules, MaxSchedules, func(n int) {
-			state.schedules.list = make([]*fsmpb.Schedule, n)
+		{errcode.TooManySchedules, limits.MaxSchedules, func(n int) {
+			state.schedules.List = make([]*fsmpb.Schedule, n)
 			for i := range n {
-				state.schedules.list[i] = &fsmpb.Schedule{Name: fmt.Sprintf("%05d", i)}
+				state.schedules.List[i] = &fsmpb.Schedule{Name: fmt.Sprintf("%05d", i)}
 			}
 		}, &fsmpb.Command{Op: &fsmpb.Command_CreateSchedule{CreateSchedule: &fsmpb.CreateSchedule{Schedule: &fsmpb.Schedule{Name: "one-more", Queue: "q", Message: &fsmpb.NewMessage{}}}}}},
 	} {
@@ -92,10 +94,10 @@ func TestLimitsOfClientSessions(t *testing.T) {
 		count          func(all, own *clientUse) *int
 		known, another string // results of a new operation in a session that exists, and in a new one of another caller
 	}{
-		{"all sessions", MaxClientSessions, func(all, _ *clientUse) *int { return &all.sessions }, "ok", "full"},
-		{"own sessions", MaxClientSessions / 4 * 3, func(_, own *clientUse) *int { return &own.sessions }, "ok", "ok"},
-		{"all results", MaxClientResults, func(all, _ *clientUse) *int { return &all.results }, "full", "full"},
-		{"own results", MaxClientResults / 4 * 3, func(_, own *clientUse) *int { return &own.results }, "full", "ok"},
+		{"all sessions", limits.MaxClientSessions, func(all, _ *clientUse) *int { return &all.sessions }, "ok", "full"},
+		{"own sessions", limits.MaxClientSessions / 4 * 3, func(_, own *clientUse) *int { return &own.sessions }, "ok", "ok"},
+		{"all results", limits.MaxClientResults, func(all, _ *clientUse) *int { return &all.results }, "full", "full"},
+		{"own results", limits.MaxClientResults / 4 * 3, func(_, own *clientUse) *int { return &own.results }, "full", "ok"},
 	} {
 		s := newScenario(t)
 		s.run("create-queue q\ncreate-api-key k\nmerged q old/1 1:send:a\n----\n")
@@ -105,7 +107,7 @@ func TestLimitsOfClientSessions(t *testing.T) {
 			*count = n
 			before := lasting(s.fsm)
 			got := s.command(command)
-			if !strings.HasPrefix(got, map[string]string{"ok": "m", "repeated": "repeated m1", "full": "error " + CodeSessionsFull}[result]) {
+			if !strings.HasPrefix(got, map[string]string{"ok": "m", "repeated": "repeated m1", "full": "error " + errcode.SessionsFull}[result]) {
 				t.Errorf("%s at %d: %s gets %s, want %s", test.name, n, command, got, result)
 			}
 			if after := lasting(s.fsm); result != "ok" && after != before {
@@ -136,14 +138,14 @@ func TestReceiveAtTheLeaseLimit(t *testing.T) {
 		}
 		return r.GetReceive()
 	}
-	leases := &s.fsm.state.queues["q"].rec.Leased
+	leases := &s.fsm.state.queues["q"].Rec.Leased
 	wantReady := func(want int64) {
 		t.Helper()
 		if n, _ := s.fsm.ReadyMessages("q"); n != want {
 			t.Errorf("%d messages can be received, want %d", n, want)
 		}
 	}
-	*leases = MaxLeasesPerQueue + 1
+	*leases = limits.MaxLeasesPerQueue + 1
 	if r := receive(s.receipts[0]); r.DeleteErrors[0].Code != "" || len(r.Deliveries) != 0 {
 		t.Errorf("with the limit reached after the delete: %v, want a delete and no message", r)
 	}
@@ -154,21 +156,21 @@ func TestReceiveAtTheLeaseLimit(t *testing.T) {
 	if r := receive(s.receipts[1]); r.DeleteErrors[0].Code != "" || len(r.Deliveries) != 1 {
 		t.Errorf("with room for one lease after the delete: %v, want a delete and one message", r)
 	}
-	*leases = MaxLeasesPerQueue - 1
+	*leases = limits.MaxLeasesPerQueue - 1
 	s.command("send q d e")
 	wantReady(1)
 }
 
-// A search examines MaxPeekExamined queues for one page, and the next page goes on after them.
+// A search examines limits.MaxPeekExamined queues for one page, and the next page goes on after them.
 func TestLimitOfASearch(t *testing.T) {
 	d := newDriver(t, t.TempDir())
 	defer d.close()
-	names := make([]string, MaxPeekExamined+1)
+	names := make([]string, limits.MaxPeekExamined+1)
 	for i := range names {
 		names[i] = fmt.Sprintf("q%05d", i)
 	}
 	d.applyEach(names, createQueue)
-	last := names[MaxPeekExamined-1:]
+	last := names[limits.MaxPeekExamined-1:]
 	d.applyEach(last, func(queue string) *fsmpb.Command { return sendAll(queue, &fsmpb.NewMessage{Key: "k"}) })
 	search := &fsmpb.FindJobs{Key: "k"}
 	for i, next := range []string{last[0], ""} {
@@ -179,19 +181,19 @@ func TestLimitOfASearch(t *testing.T) {
 	}
 }
 
-// MaxFollowUps jobs fit into an empty queue with half that max_length, and never into a shorter one.
+// limits.MaxFollowUps jobs fit into an empty queue with half that max_length, and never into a shorter one.
 func TestLimitOfFollowUps(t *testing.T) {
 	s := newScenario(t)
-	s.run(fmt.Sprintf("create-queue q\ncreate-queue half max=%d\nsend q a\nreceive q\n----", MaxFollowUps/2-1))
-	command, before := "delete-and-send q r1 overflow=true"+strings.Repeat(" half:job", MaxFollowUps), lasting(s.fsm)
-	if got, want := s.command(command), fmt.Sprintf("job %d: error %s\n", MaxFollowUps-1, CodeNeverFits); got != want {
+	s.run(fmt.Sprintf("create-queue q\ncreate-queue half max=%d\nsend q a\nreceive q\n----", limits.MaxFollowUps/2-1))
+	command, before := "delete-and-send q r1 overflow=true"+strings.Repeat(" half:job", limits.MaxFollowUps), lasting(s.fsm)
+	if got, want := s.command(command), fmt.Sprintf("job %d: error %s\n", limits.MaxFollowUps-1, errcode.NeverFits); got != want {
 		t.Errorf("the answer is %q, want %q", got, want)
 	}
 	if got := lasting(s.fsm); got != before {
 		t.Errorf("a rejected command changed\n%s", firstDifference(got, before))
 	}
-	s.command(fmt.Sprint("update-queue half max=", MaxFollowUps/2))
-	if answer, got := s.command(command), s.command("show half"); !strings.HasPrefix(got, fmt.Sprintf("ready=%d ", MaxFollowUps)) {
+	s.command(fmt.Sprint("update-queue half max=", limits.MaxFollowUps/2))
+	if answer, got := s.command(command), s.command("show half"); !strings.HasPrefix(got, fmt.Sprintf("ready=%d ", limits.MaxFollowUps)) {
 		t.Errorf("after the answer %.60q, the queue has %s", answer, got)
 	}
 }

@@ -1,92 +1,11 @@
 package fsm
 
-import (
-	"cmp"
-	"fmt"
-
-	"github.com/fastqueue/fastqueue/fsm/fsmpb"
-	"github.com/fastqueue/fastqueue/fsm/store"
-)
-
-// Before a purge or a shorter retention, a node asks what the change would delete. A query counts
-// that, because a command has no time to read a whole queue. Queue.protected_ms covers what the query
-// cannot see: compensations that arrive before the purge, and once keys that outlast their jobs.
-
-// maxLossWork limits a count to about a second. A state costs 1, and a content at least 10.
-// Beyond the limit, the count assumes the worst.
-const maxLossWork = 2_000_000
-
-// protect notes that a queue gets a compensation or a once key. untilMS can be 0.
+// protect notes that a queue gets a compensation or a once key. UntilMS can be 0.
 func (s *state) protect(q *queue, untilMS int64) {
 	s.touch(q)
-	q.rec.ProtectedMs = max(q.rec.ProtectedMs, s.now, untilMS)
+	q.Rec.ProtectedMs = max(q.Rec.ProtectedMs, s.Now, untilMS)
 }
 
 func (q *queue) isProtectedAfter(checkedMS int64) bool {
-	return checkedMS != 0 && q.rec.ProtectedMs > checkedMS
-}
-
-func (v *View) countLosses(by *caller, c *fsmpb.CountLosses) *fsmpb.QueryResult {
-	v.freeze()
-	q, err := v.queueFor(by, fsmpb.Verb_MANAGE, c.Queue)
-	if err != nil {
-		return &fsmpb.QueryResult{Error: err}
-	}
-	losses := &fsmpb.Losses{CheckedMs: v.now()}
-	if old := q.Settings.GetRetentionS(); c.RetentionS == 0 && v.holdsProtectedJob(q) {
-		return &fsmpb.QueryResult{Error: reject(CodeNeedsForce)}
-	} else if c.RetentionS != 0 && (old == 0 || c.RetentionS < old) {
-		losses.Count = v.countExpiring(q, max(c.NowMs, v.now()), int64(c.RetentionS)*1000)
-	}
-	return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_Losses{Losses: losses}}
-}
-
-// holdsProtectedJob reports whether a job of a queue holds a compensation, is an unfinished
-// compensation, is in its commit, or has a once key. All such jobs have a stored state.
-func (v *View) holdsProtectedJob(q *fsmpb.Queue) (found bool) {
-	work := 0
-	lower, upper := store.States(q.Id)
-	v.scan(lower, upper, func(key, value []byte) bool {
-		m, ok := decodeMessage(store.Number(key), value)
-		if !ok {
-			v.f.fatal(fmt.Errorf("message state under %q is damaged", key))
-		}
-		isOpen := m.state <= dead
-		found = isOpen && m.isUnsettled() || m.once && !m.freesOnceKey(m.state)
-		if !found && isOpen && m.kept {
-			found = contentOf(v.Message(q.Id, m.number).GetContent()).Compensates != nil
-			work += 10 + int(m.size)/1_000
-		}
-		work++
-		found = found || work > maxLossWork
-		return !found
-	})
-	return found
-}
-
-// countExpiring returns how many messages a retention would delete immediately, or before their
-// delay ends. It follows expireMessage.
-func (v *View) countExpiring(q *fsmpb.Queue, nowMS, retentionMS int64) (count uint64) {
-	work := 0
-	lower, upper := store.Messages(q.Id)
-	v.scan(lower, upper, func(key, value []byte) bool {
-		content := &fsmpb.Message{}
-		if err := decode(value, content); err != nil {
-			v.f.fatal(fmt.Errorf("record under %q: %w", key, err))
-		}
-		m, lastMS := v.messageState(q.Id, store.Number(key)), nowMS
-		if m.state == delayed {
-			lastMS = max(nowMS, m.at)
-		}
-		neverExpires := m.state >= dead || m.kept || m.began || m.waitsFor != 0 || m.awaitsKey()
-		if !neverExpires && cmp.Or(content.DeadLetterMs, content.SentMs)+retentionMS <= lastMS {
-			count++
-		}
-		if work += 10 + len(value)/1_000; work > maxLossWork {
-			count = q.Ready + q.Delayed + q.Leased
-			return false
-		}
-		return content.SentMs+retentionMS <= nowMS || q.Delayed > 0 // later messages are younger
-	})
-	return count
+	return checkedMS != 0 && q.Rec.ProtectedMs > checkedMS
 }

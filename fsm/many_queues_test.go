@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 func queueNames(n int) []string {
@@ -52,7 +53,7 @@ func TestManySmallQueuesUseLittleMemory(t *testing.T) {
 // BenchmarkManyQueues measures one receive from each of 100,000 queues after a restart.
 func BenchmarkManyQueues(b *testing.B) {
 	for b.Loop() {
-		b.ReportMetric(float64(receiveAfterRestart(b, MaxQueues))/(1<<20), "heap-MiB")
+		b.ReportMetric(float64(receiveAfterRestart(b, limits.MaxQueues))/(1<<20), "heap-MiB")
 	}
 }
 

@@ -1,10 +1,14 @@
 package fsm
 
-import "github.com/fastqueue/fastqueue/fsm/fsmpb"
+import (
+	"github.com/fastqueue/fastqueue/fsm/access"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
 
 // applyPlain applies the usual send or acknowledgement, and saves the allocations for the result
 // that it would have as a command. For other operations, it changes nothing and returns false.
-func (s *state) applyPlain(by *caller, queue string, o *fsmpb.Operation, out *fsmpb.OperationResult) bool {
+func (s *state) applyPlain(by *access.Caller, queue string, o *fsmpb.Operation, out *fsmpb.OperationResult) bool {
 	switch {
 	case o.Send != nil && o.IdempotencyKey == nil:
 		q, err := s.queueFor(by, fsmpb.Verb_SEND, queue)
@@ -24,8 +28,8 @@ func (s *state) applyPlain(by *caller, queue string, o *fsmpb.Operation, out *fs
 		}
 		s.appendOutput(q, o.Delete, o.Output)
 		options := &fsmpb.DeleteMessage{Overflow: o.Overflow, UnreadSignals: o.UnreadSignals, AllRead: o.AllRead}
-		if err := s.deleteMessage(q, o.Delete, o.Result, options); err.GetCode() == CodeTooManyCopies {
-			out.Error = reject(CodeTooManyCopies) // see isPutOff
+		if err := s.deleteMessage(q, o.Delete, o.Result, options); err.GetCode() == errcode.TooManyCopies {
+			out.Error = errcode.Reject(errcode.TooManyCopies) // see isPutOff
 		} else {
 			out.Error, out.Warnings = err, s.takeWarnings()
 		}

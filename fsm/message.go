@@ -3,16 +3,20 @@ package fsm
 import (
 	"slices"
 
+	"github.com/fastqueue/fastqueue/fsm/access"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
 )
 
 // noError is the result for one message of a command that succeeded. Results share it, so do not change it.
 var noError = &fsmpb.Error{}
 
-func (s *state) applyDeleteMessage(by *caller, c *fsmpb.DeleteMessage) *fsmpb.Result {
+func (s *state) applyDeleteMessage(by *access.Caller, c *fsmpb.DeleteMessage) *fsmpb.Result {
 	q, err := s.queueToFinish(by, fsmpb.Verb_SEND, c.Queue, c.Receipts)
 	if err == nil && c.Cancel.GetForce() {
-		err = by.lacks(fsmpb.Verb_MANAGE, c.Queue)
+		err = by.Lacks(fsmpb.Verb_MANAGE, c.Queue)
 	}
 	if err != nil {
 		return &fsmpb.Result{Error: err}
@@ -22,9 +26,9 @@ func (s *state) applyDeleteMessage(by *caller, c *fsmpb.DeleteMessage) *fsmpb.Re
 		return s.deleteAndSend(by, q, c)
 	}
 	result := &fsmpb.DeleteResult{Errors: make([]*fsmpb.Error, len(c.Receipts))}
-	var lastErased message
+	var lastErased jobstate.Message
 	for i, r := range c.Receipts {
-		if c.Erase && isID(r) {
+		if c.Erase && jobid.IsID(r) {
 			result.Errors[i] = s.erase(q, r, &lastErased)
 		} else {
 			result.Errors[i] = s.deleteMessage(q, r, resultOf(c, i), c)
@@ -33,7 +37,7 @@ func (s *state) applyDeleteMessage(by *caller, c *fsmpb.DeleteMessage) *fsmpb.Re
 	}
 	s.pauseAfterErasure(q, &lastErased)
 	if isPutOff(result.Errors) {
-		return rejected(CodeTooManyCopies)
+		return errcode.Rejected(errcode.TooManyCopies)
 	}
 	return &fsmpb.Result{Value: &fsmpb.Result_Delete{Delete: result}}
 }
@@ -41,7 +45,7 @@ func (s *state) applyDeleteMessage(by *caller, c *fsmpb.DeleteMessage) *fsmpb.Re
 // isPutOff reports whether the only message of a command has to wait for another log entry. If the
 // whole command gets that error, the node proposes it again.
 func isPutOff(errors []*fsmpb.Error) bool {
-	return len(errors) == 1 && errors[0].Code == CodeTooManyCopies
+	return len(errors) == 1 && errors[0].Code == errcode.TooManyCopies
 }
 
 // resultOf returns the result for one receipt of a delete.
@@ -55,17 +59,17 @@ func resultOf(c *fsmpb.DeleteMessage, i int) string {
 // deleteMessage deletes a message by its latest receipt, its ID or its key. The lease may have expired,
 // and the message may be dead. A key for ended jobs also removes a kept one. c can be nil.
 func (s *state) deleteMessage(q *queue, r *fsmpb.Receipt, result string, c *fsmpb.DeleteMessage) *fsmpb.Error {
-	given, ended := r, r.GetEnded() && isKey(r)
+	given, ended := r, r.GetEnded() && jobid.IsKey(r)
 	r, err := s.withoutKey(q, r)
 	if err != nil {
 		return err
 	}
 	m, err := s.named(q, r)
-	if changed := m.changedSince(r); changed != nil && (err == nil || ended && isFinished(m.state)) {
+	if changed := m.ChangedSince(r); changed != nil && (err == nil || ended && jobstate.IsFinished(m.State)) {
 		return changed
 	}
-	if ended && isFinished(m.state) { // not a note, whose job goes on elsewhere
-		s.removeFinished(q, m.finishedJob())
+	if ended && jobstate.IsFinished(m.State) { // not a note, whose job goes on elsewhere
+		s.removeFinished(q, m.FinishedJob())
 		return noError
 	}
 	if err != nil {
@@ -74,97 +78,83 @@ func (s *state) deleteMessage(q *queue, r *fsmpb.Receipt, result string, c *fsmp
 	if outcome := s.deleteUnsettled(q, &m, r, c); outcome != nil {
 		return outcome
 	}
-	if m.hasSends && !isID(r) {
+	if m.HasSends && !jobid.IsID(r) {
 		return s.finishWithSends(q, &m, result, c)
 	}
 	if names := s.unreadNames(q, &m, r, c.GetUnreadSignals()); names != nil {
-		s.warn(WarnUnreadSignals, names...)
+		s.warn(errcode.WarnUnreadSignals, names...)
 	}
-	if isKey(given) {
-		return s.cancelByKey(q, &m, keyText(q.rec.Settings, given.Group, given.Key), result, c.GetCancel())
+	if jobid.IsKey(given) {
+		return s.cancelByKey(q, &m, jobstate.KeyText(q.Rec.Settings, given.Group, given.Key), result, c.GetCancel())
 	}
-	if isID(r) {
+	if jobid.IsID(r) {
 		s.cancel(q, &m, c.GetCancel(), result)
 	} else {
-		s.finish(q, &m, done, result)
+		s.finish(q, &m, jobstate.Done, result)
 	}
 	s.countEnd(q, &m, &q.activity.Deleted)
 	return noError
 }
 
 // named finds a message by its receipt or its ID, in any state.
-func (s *state) named(q *queue, r *fsmpb.Receipt) (message, *fsmpb.Error) {
-	if !isID(r) {
+func (s *state) named(q *queue, r *fsmpb.Receipt) (jobstate.Message, *fsmpb.Error) {
+	if !jobid.IsID(r) {
 		return s.received(q, r)
 	}
 	m, ok := s.find(q, r.Number)
 	if !ok {
-		return m, reject(CodeMessageNotFound)
+		return m, errcode.Reject(errcode.MessageNotFound)
 	}
 	return m, nil
 }
 
-// isID reports whether a receipt is only the ID of a message. An invalid receipt handle is not.
-func isID(r *fsmpb.Receipt) bool {
-	return r.GetQueue() == 0 && r.GetNumber() != 0 && r.GetDelivery() == 0
-}
-
-// verbToReturn returns the right that a caller needs to return a message. Consumers name it by receipt,
-// and operators by ID or key.
-func verbToReturn(r *fsmpb.Receipt) fsmpb.Verb {
-	if isID(r) || isKey(r) {
-		return fsmpb.Verb_MANAGE
-	}
-	return fsmpb.Verb_RECEIVE
-}
-
 // queueToFinish is queueFor for a command that also deletes messages. To delete one by its key, a caller
 // only needs the right to send it, unless the key also finds ended jobs.
-func (s *state) queueToFinish(by *caller, verb fsmpb.Verb, name string, receipts []*fsmpb.Receipt) (*queue, *fsmpb.Error) {
+func (s *state) queueToFinish(by *access.Caller, verb fsmpb.Verb, name string, receipts []*fsmpb.Receipt) (*queue, *fsmpb.Error) {
 	hasKeys := false
 	for _, r := range receipts {
-		if isKey(r) && !r.Ended {
+		if jobid.IsKey(r) && !r.Ended {
 			hasKeys = true
 		} else {
-			verb = max(verb, verbToReturn(r))
+			verb = max(verb, jobid.VerbToReturn(r))
 		}
 	}
 	q, err := s.queueFor(by, verb, name)
 	if err == nil && hasKeys {
-		err = by.lacks(fsmpb.Verb_SEND, name)
+		err = by.Lacks(fsmpb.Verb_SEND, name)
 	}
 	return q, err
 }
 
 // received finds the message of a receipt, in any state.
-func (s *state) received(q *queue, r *fsmpb.Receipt) (message, *fsmpb.Error) {
+func (s *state) received(q *queue, r *fsmpb.Receipt) (jobstate.Message, *fsmpb.Error) {
 	switch r.GetQueue() { // r can be nil
-	case q.rec.Id:
+	case q.Rec.Id:
 	case 0:
-		return message{}, reject(CodeReceiptInvalid)
+		return jobstate.Message{}, errcode.Reject(errcode.ReceiptInvalid)
 	default:
 		if r.Lenient { // SQS takes a missing message for a deleted one
-			return message{}, reject(CodeReceiptInvalid)
+			return jobstate.Message{}, errcode.Reject(errcode.ReceiptInvalid)
 		}
-		return message{}, reject(CodeMessageNotFound)
+		return jobstate.Message{}, errcode.Reject(errcode.MessageNotFound)
 	}
 	m, ok := s.stored(q, s.numberOf(r))
 	switch {
 	case !ok && s.isDeadLetter(q, s.numberOf(r)):
-		return m, reject(CodeReceiptSuperseded)
-	case !ok || m.deliveries == 0:
-		return m, reject(CodeMessageNotFound)
-	case m.deliveries != r.Delivery:
-		return m, reject(CodeReceiptSuperseded)
-	case q.isFIFO() && m.received != 0 && m.state != leased: // another consumer may continue with the group
-		return m, reject(CodeLeaseExpired)
+		return m, errcode.Reject(errcode.ReceiptSuperseded)
+	case !ok || m.Deliveries == 0:
+		return m, errcode.Reject(errcode.MessageNotFound)
+	case m.Deliveries != r.Delivery:
+		return m, errcode.Reject(errcode.ReceiptSuperseded)
+	case q.IsFIFO() && m.Received != 0 && m.State != jobstate.Leased: // another consumer may continue with the group
+		return m, errcode.Reject(errcode.LeaseExpired)
 	}
 	return m, nil
 }
 
 // applyChangeVisibility changes when leases expire. It also renews a lease that has expired, unless
 // another consumer has received the message or the message is dead.
-func (s *state) applyChangeVisibility(by *caller, c *fsmpb.ChangeVisibility) *fsmpb.Result {
+func (s *state) applyChangeVisibility(by *access.Caller, c *fsmpb.ChangeVisibility) *fsmpb.Result {
 	q, err := s.queueFor(by, fsmpb.Verb_RECEIVE, c.Queue)
 	if err != nil {
 		return &fsmpb.Result{Error: err}
@@ -173,7 +163,7 @@ func (s *state) applyChangeVisibility(by *caller, c *fsmpb.ChangeVisibility) *fs
 		return len(one.Send) > 0 && (one.Step == nil || len(c.Changes) > 1)
 	}
 	if slices.ContainsFunc(c.Changes, sendsWrongly) {
-		return rejected(CodeInvalid)
+		return errcode.Rejected(errcode.Invalid)
 	}
 	result := &fsmpb.DeleteResult{Errors: make([]*fsmpb.Error, len(c.Changes))}
 	for i, change := range c.Changes {
@@ -184,13 +174,13 @@ func (s *state) applyChangeVisibility(by *caller, c *fsmpb.ChangeVisibility) *fs
 		s.warnings = nil
 	}
 	if isPutOff(result.Errors) {
-		return rejected(CodeTooManyCopies)
+		return errcode.Rejected(errcode.TooManyCopies)
 	}
 	return &fsmpb.Result{Value: &fsmpb.Result_ChangeVisibility{ChangeVisibility: result}}
 }
 
 // changeVisibility applies the change at a position of its command.
-func (s *state) changeVisibility(by *caller, q *queue, c *fsmpb.VisibilityChange, position int, result *fsmpb.DeleteResult) *fsmpb.Error {
+func (s *state) changeVisibility(by *access.Caller, q *queue, c *fsmpb.VisibilityChange, position int, result *fsmpb.DeleteResult) *fsmpb.Error {
 	s.appendOutput(q, c.Receipt, c.Output)
 	m, err := s.received(q, c.Receipt)
 	switch {
@@ -198,10 +188,10 @@ func (s *state) changeVisibility(by *caller, q *queue, c *fsmpb.VisibilityChange
 		return err
 	case err != nil:
 		return s.unlessEarlier(q, c.Receipt, err)
-	case m.received == 0:
-		return reject(CodeMessageNotLeased)
+	case m.Received == 0:
+		return errcode.Reject(errcode.MessageNotLeased)
 	case (c.Step != nil || c.Try != nil) && !s.mayRewriteTries(&m):
-		return reject(CodeTooManyMoves)
+		return errcode.Reject(errcode.TooManyMoves)
 	}
 	if c.Step != nil {
 		if err := s.saveStep(by, q, &m, c, result); err != nil {
@@ -212,24 +202,24 @@ func (s *state) changeVisibility(by *caller, q *queue, c *fsmpb.VisibilityChange
 			return err
 		}
 	}
-	if m.mustRollBack() {
-		s.warn(WarnJobStopped)
+	if m.MustRollBack() {
+		s.warn(errcode.WarnJobStopped)
 	}
 	s.noteProgress(q, &m, c)
-	until := s.now + int64(c.VisibilityTimeoutS)*1000
-	if c.Renewal && m.state == leased {
-		until = max(until, m.at)
+	until := s.Now + int64(c.VisibilityTimeoutS)*1000
+	if c.Renewal && m.State == jobstate.Leased {
+		until = max(until, m.At)
 	}
 	s.leave(q, &m)
-	if m.unconfirmed = false; c.Progress != nil {
-		m.output = *c.Progress
+	if m.Unconfirmed = false; c.Progress != nil {
+		m.Output = *c.Progress
 	}
 	if c.VisibilityTimeoutS == 0 && !c.Renewal {
-		s.expire(q, &m, &fsmpb.MessageReturn{Error: LeaseExpired, DelayS: new(uint32)})
+		s.expire(q, &m, &fsmpb.MessageReturn{Error: jobstate.LeaseExpired, DelayS: new(uint32)})
 	} else {
-		s.enter(q, &m, leased, until)
+		s.enter(q, &m, jobstate.Leased, until)
 	}
-	if m.state == leased && q.isInterrupted(&m) {
+	if m.State == jobstate.Leased && q.IsInterrupted(&m) {
 		result.Interrupt = append(result.Interrupt, uint32(position))
 	}
 	if isSave := c.Step != nil || c.Try != nil; !isSave {
@@ -243,9 +233,9 @@ func (s *state) changeVisibility(by *caller, q *queue, c *fsmpb.VisibilityChange
 
 // expire ends the lease of a message that has left its old state. If the message has to move and this
 // entry cannot move more, the lease expires at the beginning of the next entry.
-func (s *state) expire(q *queue, m *message, r *fsmpb.MessageReturn) {
+func (s *state) expire(q *queue, m *jobstate.Message, r *fsmpb.MessageReturn) {
 	if to, err := s.destination(q, m, r); err != nil {
-		s.enter(q, m, leased, s.now)
+		s.enter(q, m, jobstate.Leased, s.Now)
 	} else {
 		s.settle(q, to, m, r)
 	}

@@ -6,7 +6,10 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
 )
 
 // These rules report what keys, sets and stops would lose silently.
@@ -24,7 +27,7 @@ func (m *model) adviseNewerJob(q, to *modelQueue, x *modelMessage) {
 		}
 	}
 	isHome := m.nameOf(to) == cmp.Or(x.source, m.nameOf(q))
-	m.advise(x.name != "" && isHome && newest != x.number && q.successorOf(x) == nil, WarnNewerJobHasKey, MessageID(newest))
+	m.advise(x.name != "" && isHome && newest != x.number && q.successorOf(x) == nil, errcode.WarnNewerJobHasKey, jobid.Format(newest))
 }
 
 func (x *modelMessage) swallowsStop(w *fsmpb.Wait) bool {
@@ -38,8 +41,8 @@ func (x *modelMessage) swallowsStop(w *fsmpb.Wait) bool {
 // makeMistakes lets a job swallow its stop, or send a duplicate of itself or of another job.
 func (c *comparison) makeMistakes(t *rapid.T) {
 	queue := one(t, "queue", sharedQueues)
-	c.say(t, sendWithKey(queue, "j5", byWindow))
-	c.say(t, sendWithKey(queue, "j6", byWindow))
+	c.say(t, sendWithKey(queue, "j5", jobstate.ByWindow))
+	c.say(t, sendWithKey(queue, "j6", jobstate.ByWindow))
 	number := c.model.sent
 	in, r := c.lease(t, number)
 	if r == nil {
@@ -53,7 +56,7 @@ func (c *comparison) makeMistakes(t *rapid.T) {
 		}
 		return
 	}
-	next := sendWithKey(queue, one(t, "key", []string{"j5", "j6"}), byWindow).GetSendMessage().Messages[0]
+	next := sendWithKey(queue, one(t, "key", []string{"j5", "j6"}), jobstate.ByWindow).GetSendMessage().Messages[0]
 	next.Set = one(t, "set", setNames)
 	if rarely(t, "delayed", 2) {
 		next.DelayS = new(uint32(1))

@@ -9,7 +9,10 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/fastqueue/fastqueue/fsm/audit"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
@@ -25,7 +28,7 @@ func (m *model) command(c *fsmpb.Command) *fsmpb.Result {
 	m.endSets()
 	m.settleQuotas()
 	m.reviewLimiters()
-	if code := result.Error.GetCode(); r == nil || code == CodeUnauthenticated || code == "busy" || temporary && code != CodeForbidden {
+	if code := result.Error.GetCode(); r == nil || code == errcode.Unauthenticated || code == "busy" || temporary && code != errcode.Forbidden {
 		return result
 	}
 	if r.Error = result.Error.GetCode(); r.Error != "" {
@@ -48,10 +51,10 @@ func (m *model) command(c *fsmpb.Command) *fsmpb.Result {
 }
 
 func (m *model) record(r *fsmpb.AuditRecord) {
-	anyTarget := r.Error == CodeForbidden || r.Error == CodeLimitReached
+	anyTarget := r.Error == errcode.Forbidden || r.Error == errcode.LimitReached
 	for i := range m.trail {
 		old := m.trail[len(m.trail)-1-i]
-		if i == maxAuditRecent || m.now-old.TimeMs >= 60_000 {
+		if i == audit.MaxRecent || m.now-old.TimeMs >= 60_000 {
 			break
 		}
 		if old.By == r.By && old.ApiKey == r.ApiKey && old.Action == r.Action && old.Error == r.Error && (old.Target == r.Target || anyTarget) &&
@@ -76,11 +79,11 @@ func (m *model) record(r *fsmpb.AuditRecord) {
 }
 
 func (m *model) expectAudit() {
-	m.due[store.Due{Kind: store.DueAudit, At: max(m.now, m.trail[0].TimeMs+AuditLifetime.Milliseconds())}] = true
+	m.due[store.Due{Kind: store.DueAudit, At: max(m.now, m.trail[0].TimeMs+limits.AuditLifetime.Milliseconds())}] = true
 }
 
 func (m *model) auditDue() {
-	if m.trail[0].TimeMs+AuditLifetime.Milliseconds() <= m.now {
+	if m.trail[0].TimeMs+limits.AuditLifetime.Milliseconds() <= m.now {
 		m.trail = m.trail[1:]
 	}
 	if len(m.trail) > 1 {
@@ -117,7 +120,7 @@ func (m *model) auditRecord(c *fsmpb.Command) *fsmpb.AuditRecord {
 	return r
 }
 
-// auditAction returns the action and the target of a command, or nothing if it is normal work.
+// audit.Action returns the action and the target of a command, or nothing if it is normal work.
 func (m *model) auditAction(c *fsmpb.Command) (action, target string) {
 	nameOf := func(id uint64) string {
 		for _, k := range m.keys {
@@ -232,9 +235,9 @@ func (m *model) auditAction(c *fsmpb.Command) (action, target string) {
 // addChanges lists what an update writes. If that is only a pause or its end, the action says so.
 func (m *model) addChanges(r *fsmpb.AuditRecord, c *fsmpb.Command) {
 	if u := c.GetUpdateQueue(); u != nil {
-		r.Changes = givenFields(u.ProtoReflect())
+		r.Changes = audit.GivenFields(u.ProtoReflect())
 	} else if u := c.GetUpdateTask(); u != nil {
-		r.Changes = givenFields(u.ProtoReflect())
+		r.Changes = audit.GivenFields(u.ProtoReflect())
 	} else if next := c.GetUpdateSchedule().GetSchedule(); next != nil {
 		if old := m.schedules[next.Name]; old != nil && old.Paused != next.Paused {
 			r.Changes = []string{"paused=" + strconv.FormatBool(next.Paused)}

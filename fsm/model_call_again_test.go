@@ -7,7 +7,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/codec"
+	"github.com/fastqueue/fastqueue/fsm/internal/queuestate"
 )
 
 // A repeated call reuses its records, and revives the children that have some.
@@ -25,7 +28,7 @@ func (x *modelMessage) itemsOf(call *fsmpb.Step) []*fsmpb.Step {
 
 func itemHash(n *fsmpb.NewMessage) []byte {
 	content := &fsmpb.Content{}
-	if err := decode(n.Content, content); err != nil {
+	if err := codec.Decode(n.Content, content); err != nil {
 		panic(err)
 	}
 	sum := sha256.Sum256([]byte(content.Body))
@@ -134,12 +137,12 @@ func (m *model) callAgain(c modelCall, void *fsmpb.Step) *fsmpb.Error {
 			revived += child.weight()
 			hasChanged := e.Hashes != nil && !bytes.HasPrefix(e.Hashes[8*i:], itemHash(items[i]))
 			if hasChanged && x.misfits && child.hasDied() && child.restarts == 0 {
-				content, item := contentOf(child.content), contentOf(items[i].Content)
-				content.Body, content.Attributes = item.Body, withMeta(content.Attributes, labelIn(item.Attributes, metaAttribute).GetStringValue())
+				content, item := codec.ContentOf(child.content), codec.ContentOf(items[i].Content)
+				content.Body, content.Attributes = item.Body, withMeta(content.Attributes, queuestate.LabelIn(item.Attributes, metaAttribute).GetStringValue())
 				child.content, child.edited, child.misfits = encode(content), true, true
 				copy(e.Hashes[8*i:], itemHash(items[i]))
 			} else if hasChanged {
-				m.warn(WarnOldPayload, c.Name)
+				m.warn(errcode.WarnOldPayload, c.Name)
 			}
 			m.revive(c, r, items[i])
 		}

@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // callWitness retries one parent until all its children have succeeded. It checks these guarantees
@@ -42,7 +43,7 @@ var childQueues = []string{"parts", "spare"}
 // newWitness starts a state machine whose limits of steps are the real ones, unless change sets them.
 func newWitness(t *rapid.T, change func(*budgets)) *witness {
 	w := &witness{t: t, fs: vfs.NewMem(), budget: drawBudgets(t), now: 1_700_000_000_000}
-	w.budget.steps, w.budget.stepsBytes, w.budget.signalsBytes = MaxSteps, MaxStepsBytes, MaxSignalsBytes
+	w.budget.steps, w.budget.stepsBytes, w.budget.signalsBytes = limits.MaxSteps, limits.MaxStepsBytes, limits.MaxSignalsBytes
 	if change != nil {
 		change(&w.budget)
 	}
@@ -112,9 +113,9 @@ func callRound(t *rapid.T) {
 func newCallWitness(t *rapid.T) *callWitness {
 	n := one(t, "items", []int{2, 4})
 	w := &callWitness{witness: newWitness(t, func(b *budgets) {
-		b.copiesBytes = one(t, "bytes of revived children", []int{MaxCopiesBytes, 1})
-		b.steps = one(t, "records", []int{MaxSteps, 1 + n})
-		b.stepsBytes = one(t, "bytes", []int{MaxStepsBytes, len("call") + n*roomOfChild("call")})
+		b.copiesBytes = one(t, "bytes of revived children", []int{limits.MaxCopiesBytes, 1})
+		b.steps = one(t, "records", []int{limits.MaxSteps, 1 + n})
+		b.stepsBytes = one(t, "bytes", []int{limits.MaxStepsBytes, len("call") + n*roomOfChild("call")})
 	})}
 	w.create("letters", &fsmpb.QueueSettings{})
 	for _, name := range []string{"flows", "parts", "spare"} {

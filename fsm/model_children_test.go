@@ -3,7 +3,9 @@ package fsm
 import (
 	"google.golang.org/protobuf/proto"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
 )
 
 // modelParent is what a child knows of the job that has sent it.
@@ -108,18 +110,18 @@ func (m *model) dropChild(q *modelQueue, old *modelMessage) {
 func (m *model) cannotCall(c modelCall, n int) *fsmpb.Error {
 	by, q, to, x, items := c.by, c.from, c.to, c.parent, c.Children
 	if to == nil {
-		return &fsmpb.Error{Code: CodeQueueNotFound}
+		return &fsmpb.Error{Code: errcode.QueueNotFound}
 	}
 	if to.storesNothing() {
-		return &fsmpb.Error{Code: CodeInvalid}
+		return &fsmpb.Error{Code: errcode.Invalid}
 	}
 	for i, item := range items {
 		_, err := m.setToJoin(by, item.Set, x)
 		switch code := m.unsendable(to, item); {
 		case code != "":
 			err = &fsmpb.Error{Code: code}
-		case item.Key != "" || item.IfExists != byWindow:
-			err = &fsmpb.Error{Code: CodeInvalid}
+		case item.Key != "" || item.IfExists != jobstate.ByWindow:
+			err = &fsmpb.Error{Code: errcode.Invalid}
 		case to == q && q.settings.Fifo != 0 && item.Group == x.group:
 			err = &fsmpb.Error{Code: invalidStep}
 		}
@@ -134,7 +136,7 @@ func (m *model) cannotCall(c modelCall, n int) *fsmpb.Error {
 	case to == q && len(to.messages)+n > 1000*most, to != q && n > 2*most:
 		return &fsmpb.Error{Code: invalidStep}
 	case to != q && len(to.messages)+n > 2*most:
-		return &fsmpb.Error{Code: CodeQueueFull}
+		return &fsmpb.Error{Code: errcode.QueueFull}
 	case m.isAt(to, 3), m.isAt(to, 2) && to.count("ready") > 0:
 		if m.hasShare(q, to) {
 			m.note("children take a share", true)
@@ -142,7 +144,7 @@ func (m *model) cannotCall(c modelCall, n int) *fsmpb.Error {
 			return nil
 		}
 		m.note("a quota rejects children", true)
-		return &fsmpb.Error{Code: CodeQueueFull}
+		return &fsmpb.Error{Code: errcode.QueueFull}
 	}
 	return nil
 }

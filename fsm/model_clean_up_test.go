@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
 )
 
 // These rules keep or report what the end of a job would lose silently.
@@ -19,7 +21,7 @@ func (m *model) advise(applies bool, code string, names ...string) {
 func (m *model) adviseKey(q *modelQueue, x *modelMessage, named *fsmpb.Receipt) {
 	newer := q.find(x.replacedBy)
 	hasTwo := named.Key != "" && newer != nil && newer.waitsFor == x.number
-	m.advise(hasTwo, WarnKeyHasTwoJobs, MessageID(x.replacedBy))
+	m.advise(hasTwo, errcode.WarnKeyHasTwoJobs, jobid.Format(x.replacedBy))
 }
 
 // adviseIgnoredStop runs for a job that is done. A saga needs no clean-up from its children.
@@ -29,7 +31,7 @@ func (m *model) adviseIgnoredStop(q *modelQueue, x *modelMessage) {
 	}
 	parent, _ := m.tieOf(x)
 	isFound := parent != nil && (len(parent.ties) > 0 || m.isInOrDiedIn(x.parent.queue, parent.number))
-	m.advise(!isFound || !parent.isSaga(), WarnStopIgnored)
+	m.advise(!isFound || !parent.isSaga(), errcode.WarnStopIgnored)
 }
 
 // discard ends a child that its parent no longer needs.
@@ -73,7 +75,7 @@ func (x *modelMessage) unreadSends() []*fsmpb.Step {
 // cancel ends a job for a producer or an operator. how can be nil.
 func (m *model) cancel(q *modelQueue, x *modelMessage, how *fsmpb.Cancel, result string) {
 	unread := x.unreadSends()
-	m.advise(len(unread) > 0 && !how.GetKeepSignals(), WarnSendsDropped, fmt.Sprint(len(unread)))
+	m.advise(len(unread) > 0 && !how.GetKeepSignals(), errcode.WarnSendsDropped, fmt.Sprint(len(unread)))
 	for _, member := range x.memberships() {
 		if x.place == "leased" && member.end == "" {
 			m.awaitQuiet(member.member)

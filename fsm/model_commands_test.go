@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // speaker generates commands for a few queues and users. It reuses receipts, logins and API keys
@@ -136,7 +137,7 @@ func (s *speaker) memberCommand(t *rapid.T) *fsmpb.Command {
 		return &fsmpb.Command{Op: &fsmpb.Command_RaiseLevel{RaiseLevel: &fsmpb.RaiseLevel{Level: uint32(draw(t, "level", MinLevel, MaxLevel))}}}
 	}
 	return &fsmpb.Command{Op: &fsmpb.Command_RegisterSession{RegisterSession: &fsmpb.RegisterSession{
-		Member: member, Index: uint32(draw(t, "index", 0, MaxSessionsPerMember)), Nonce: one(t, "nonce", []string{"x", "y"}),
+		Member: member, Index: uint32(draw(t, "index", 0, limits.MaxSessionsPerMember)), Nonce: one(t, "nonce", []string{"x", "y"}),
 	}}}
 }
 
@@ -231,7 +232,7 @@ func (s *speaker) message(t *rapid.T, queue string, content []byte) *fsmpb.NewMe
 	if delay := draw(t, "delay", -5, 5); delay >= 0 {
 		m.DelayS = new(uint32(delay))
 	}
-	m.Priority = one(t, "priority", []int32{0, 0, 0, 0, -MaxPriority, 5})
+	m.Priority = one(t, "priority", []int32{0, 0, 0, 0, -limits.MaxPriority, 5})
 	return m
 }
 

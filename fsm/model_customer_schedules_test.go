@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -65,7 +66,7 @@ func (m *model) customerCommand(by *modelCaller, c *fsmpb.Command) *fsmpb.Result
 	}
 	q := m.queues[name]
 	if q == nil {
-		return coded(CodeQueueNotFound)
+		return coded(errcode.QueueNotFound)
 	}
 	if put != nil {
 		return m.putCustomerSchedule(q, proto.CloneOf(put.Schedule))
@@ -90,16 +91,16 @@ func (m *model) putCustomerSchedule(q *modelQueue, r *fsmpb.Schedule) *fsmpb.Res
 	}
 	switch {
 	case old == nil && len(q.schedules) >= int(q.settings.MaxSchedules):
-		return coded(CodeLimitReached)
+		return coded(errcode.LimitReached)
 	case growth > 0 && t.GetMaxBytes() > 0 && 2*(underQuota+growth) > t.MaxBytes:
 		m.note("customer schedules reach half of a quota", true)
-		return coded(CodeLimitReached)
+		return coded(errcode.LimitReached)
 	case growth > 0 && (t.GetFull() || m.isAt(q, 1)):
-		return coded(CodeQueueFull)
+		return coded(errcode.QueueFull)
 	case old != nil && old.NextMs != 0 && (old.NextMs <= m.now || old.Cron == r.Cron && old.TimeZone == r.TimeZone):
 		r.NextMs = old.NextMs
 	case r.NextMs <= m.now:
-		return coded(CodeScheduleChanged)
+		return coded(errcode.ScheduleChanged)
 	}
 	r.Queue, r.Paused, r.LastMs, r.Error, r.DuplicateOf = "", false, old.GetLastMs(), old.GetError(), old.GetDuplicateOf()
 	if q.schedules == nil {
@@ -143,7 +144,7 @@ func (m *model) fireInQueue(name string, q *modelQueue, f *fsmpb.Firing) {
 		result := m.sendScheduled(&modelCaller{isSchedule: true}, run, f.Planned)
 		r.LastMs, r.NextMs, r.Error, r.DuplicateOf = f.PlannedMs, f.NextMs, result.Error.GetCode(), m.duplicateOf(result)
 		if r.NextMs == 0 {
-			r.Error = CodeInvalid
+			r.Error = errcode.Invalid
 		}
 	}
 }

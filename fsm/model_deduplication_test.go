@@ -8,7 +8,9 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/codec"
 )
 
 // modelKey is a deduplication key that is taken.
@@ -18,7 +20,7 @@ type modelKey struct {
 	untilMS int64  // 0: until the message is deleted, moved or dead
 }
 
-// keyOf returns the text of a new message's key, with its group if keys belong to groups.
+// KeyOf returns the text of a new message's key, with its group if keys belong to groups.
 func (q *modelQueue) keyOf(n *fsmpb.NewMessage) string { return q.inGroup(n.Group, q.ownKey(n)) }
 
 // ownKey returns the key of a new message without its group.
@@ -26,7 +28,7 @@ func (q *modelQueue) ownKey(n *fsmpb.NewMessage) string {
 	key := n.Key
 	if key == "" && q.settings.DeduplicateContent != 0 {
 		content := &fsmpb.Content{}
-		if err := decode(n.Content, content); err != nil {
+		if err := codec.Decode(n.Content, content); err != nil {
 			content.Body = string(n.Content)
 		}
 		key = fmt.Sprintf("%x", sha256.Sum256([]byte(content.Body)))
@@ -123,7 +125,7 @@ func (m *model) keysDue(q *modelQueue) (deleted int, more bool) {
 // withoutKey returns the ID of the job that a key names, or an error code.
 func (m *model) withoutKey(q *modelQueue, r *fsmpb.Receipt) (id *fsmpb.Receipt, code string) {
 	if q.settings.DeduplicatePerGroup != 0 && r.Group == "" {
-		return nil, CodeInvalid
+		return nil, errcode.Invalid
 	}
 	text := q.inGroup(r.Group, r.Key)
 	number := q.takenBy(m, text)
@@ -131,7 +133,7 @@ func (m *model) withoutKey(q *modelQueue, r *fsmpb.Receipt) (id *fsmpb.Receipt, 
 		number = cmp.Or(q.newest(r.Ended, func(x *modelMessage) bool { return x.name == text }), number)
 	}
 	if number == 0 {
-		return nil, CodeMessageNotFound
+		return nil, errcode.MessageNotFound
 	}
 	return &fsmpb.Receipt{Number: number}, ""
 }

@@ -8,6 +8,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
 )
 
 // These rules keep a compensation, a clean-up or a signal that the end of a job would lose.
@@ -27,7 +29,7 @@ func (m *model) keepDoubtful(x *modelMessage) {
 		n.DelayS = new(uint32(0))
 		sent := m.sendCompensation(q, x, e, n)
 		sent.needsForce = true
-		m.kill(m.queues[e.Queue], sent, fmt.Sprintf(jobCommittedError, MessageID(x.number), m.nameOf(q), e.Name))
+		m.kill(m.queues[e.Queue], sent, fmt.Sprintf(jobCommittedError, jobid.Format(x.number), m.nameOf(q), e.Name))
 	}
 }
 
@@ -121,7 +123,7 @@ func (c *comparison) commitInDoubt(t *rapid.T) {
 		}
 		r := &fsmpb.MessageReturn{Force: rarely(t, "force", 3)}
 		if rarely(t, "bulk", 2) {
-			c.runTask(t, &fsmpb.CreateTask{Queue: c.model.nameOf(in), Filter: &fsmpb.MessageFilter{State: dead.Enum()}, Return: r}, nil)
+			c.runTask(t, &fsmpb.CreateTask{Queue: c.model.nameOf(in), Filter: &fsmpb.MessageFilter{State: jobstate.Dead.Enum()}, Return: r}, nil)
 		} else {
 			r.Receipt = &fsmpb.Receipt{Number: x.number}
 			c.say(t, returnJobs(c.model.nameOf(in), r))

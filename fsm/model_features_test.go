@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
 )
 
 // Most faults are where two features meet. TestFeaturesMeet makes sure that the random commands get
@@ -36,7 +37,7 @@ func (m *model) featuresOf(q *modelQueue, x *modelMessage) []jobFeature {
 		{"replacement", hasKey && (x.waitsFor != 0 || x.position != 0 && x.restarts == 0)},
 		{"set", x.member != nil},
 		{"copy", x.topic != ""},
-		{"priority", x.priority != 0 && (o.Fifo == 0 || x.priority != undoPriority && x.priority != passingPriority)}, // the cluster gives those
+		{"priority", x.priority != 0 && (o.Fifo == 0 || x.priority != jobstate.UndoPriority && x.priority != jobstate.PassingPriority)}, // the cluster gives those
 		{"dead", x.place == "dead"},
 		{"dead letter", x.source != ""},
 		{"returned by ID", x.returnedByID},
@@ -115,7 +116,7 @@ func requiredCases(t *testing.T) reach {
 	}
 	files, _ := filepath.Glob("model_*_test.go")
 	named := regexp.MustCompile(`(?:m\.note\(|\tWarn\w+ += )"([^"]+)"`)
-	for _, file := range append(files, "warning.go") {
+	for _, file := range append(files, "errcode/warning.go") {
 		source, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
 
+	"github.com/fastqueue/fastqueue/fsm/access"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -202,7 +203,7 @@ func (m *model) finishedDue(q *modelQueue) (removed int, more bool) {
 	return removed, false
 }
 
-// finishedLine formats a finished job or a note as storedState does.
+// jobstate.FinishedLine formats a finished job or a note as storedState does.
 func (x *modelMessage) finishedLine(queue uint64) string {
 	return fmt.Sprintf("finished %d/%d of %d: %s at %d until %d, died here %v, output %q, failed %x",
 		queue, x.number, x.sender, x.place, x.sinceMS, x.atMS, x.diedHere, x.output, encode(&fsmpb.Failures{Failures: x.failures}))
@@ -237,8 +238,8 @@ func (m *model) wantJobs(t *rapid.T, f *FSM) {
 	v := f.View()
 	defer v.Close()
 	peek := func(queue string, number uint64) *fsmpb.PeekedMessage {
-		admin := &caller{can: []*fsmpb.Right{{Verb: fsmpb.Verb_ADMIN}}}
-		return only(v.peek(admin, &fsmpb.PeekMessages{Queue: queue, Number: number}).GetPeek().GetMessages())
+		admin := &access.Caller{Can: []*fsmpb.Right{{Verb: fsmpb.Verb_ADMIN}}}
+		return only(v.Peek(admin, &fsmpb.PeekMessages{Queue: queue, Number: number}).GetPeek().GetMessages())
 	}
 	maps.DeleteFunc(m.promises, func(_ uint64, p modelPromise) bool { return p.untilMS <= m.now })
 	for number, p := range m.promises {

@@ -7,7 +7,9 @@ import (
 	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
 )
 
 // deleteAndSend deletes a message and sends its follow-up jobs, or changes nothing.
@@ -32,7 +34,7 @@ func (m *model) deleteAndSend(by *modelCaller, q *modelQueue, c *fsmpb.DeleteMes
 		if r := c.Receipts[0]; r.Key != "" {
 			text := q.inGroup(r.Group, r.Key)
 			if slices.ContainsFunc(q.messages, func(o *modelMessage) bool { return o != x && o.name == text && !o.hasDied() }) {
-				return coded(CodeKeyTaken), false
+				return coded(errcode.KeyTaken), false
 			}
 			if !x.once && slices.ContainsFunc(q.keys, func(k *modelKey) bool { return k.text == text && k.untilMS != 0 }) {
 				m.cancelledKey = text
@@ -53,7 +55,7 @@ func (m *model) deleteAndSend(by *modelCaller, q *modelQueue, c *fsmpb.DeleteMes
 			}
 		}
 		for _, f := range c.Send {
-			if to := m.queues[f.Queue]; x.hasSteps() && f.Message.IfExists == byWindow {
+			if to := m.queues[f.Queue]; x.hasSteps() && f.Message.IfExists == jobstate.ByWindow {
 				m.freeKeys(to, func(k *modelKey) bool { return k.number == x.number && k.text == to.keyOf(f.Message) })
 			}
 		}
@@ -159,7 +161,7 @@ func (m *model) cannotSend(by *modelCaller, q *modelQueue, x, ending *modelMessa
 		}
 		to := m.queues[f.Queue]
 		if to == nil {
-			return i, &fsmpb.Error{Code: CodeQueueNotFound}
+			return i, &fsmpb.Error{Code: errcode.QueueNotFound}
 		}
 		m.inheritGroup(q, x, to, f.Message)
 		if f.Message.Set == x.set && m.hasLostName(x) { // so a topic takes it, too
@@ -202,7 +204,7 @@ func (m *model) cannotSend(by *modelCaller, q *modelQueue, x, ending *modelMessa
 		}
 		first, older := m.existing(to, f.Message, ending)
 		isFreed := first == x.number && x.hasSteps() || to == q && key == m.cancelledKey
-		if isFreed && ending != nil && asked == byWindow {
+		if isFreed && ending != nil && asked == jobstate.ByWindow {
 			first = 0
 		}
 		isSecond := key != "" && keys[name]
@@ -226,7 +228,7 @@ func (m *model) cannotSend(by *modelCaller, q *modelQueue, x, ending *modelMessa
 			}
 			copied += m.copiesBytes(to, f.Message)
 			if required += m.requiredBytes(to, f.Message); required > m.budget.copiesBytes {
-				return i, &fsmpb.Error{Code: CodeMessageTooLong}
+				return i, &fsmpb.Error{Code: errcode.MessageTooLong}
 			}
 			takers = m.blockers(to)
 			for listener := range m.servedListeners(to, f.Message, lengthOf, &listened) {
@@ -241,10 +243,10 @@ func (m *model) cannotSend(by *modelCaller, q *modelQueue, x, ending *modelMessa
 					return i, &fsmpb.Error{Code: invalidStep}
 				}
 			case c.Overflow && added[taker] > 2*limit:
-				return i, &fsmpb.Error{Code: CodeInvalid}
+				return i, &fsmpb.Error{Code: errcode.Invalid}
 			case taker == q && added[taker] == 1: // it takes the place of its sender
 			case !c.Overflow && length >= limit:
-				return i, &fsmpb.Error{Code: CodeQueueFull}
+				return i, &fsmpb.Error{Code: errcode.QueueFull}
 			case c.Overflow && length >= 2*limit && !passes(taker):
 				full = append(full, i)
 			}
@@ -254,7 +256,7 @@ func (m *model) cannotSend(by *modelCaller, q *modelQueue, x, ending *modelMessa
 		}
 	}
 	if len(full) > 0 {
-		return full[0], &fsmpb.Error{Code: CodeQueueFull}
+		return full[0], &fsmpb.Error{Code: errcode.QueueFull}
 	}
 	if copied > 0 && m.copied >= m.budget.copiesBytes || m.cannotReadLabels(q) {
 		return 0, &fsmpb.Error{Code: "busy"}

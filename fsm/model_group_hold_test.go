@@ -89,7 +89,7 @@ func (m *model) breakCycles(g modelGroup) {
 	}
 }
 
-// waitsOn reports whether o is a child of x, or blocks or holds the FIFO group in which x is ready.
+// WaitsOn reports whether o is a child of x, or blocks or holds the FIFO group in which x is ready.
 func (m *model) waitsOn(x, o *modelMessage) bool {
 	q, _ := m.locate(x.number)
 	isHead := q.settings.Fifo != 0 && q.find(o.number) != nil && o.group == x.group && q.holds(o)

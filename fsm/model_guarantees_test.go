@@ -8,6 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
 )
 
 // witness checks three guarantees as a client could, without the model. It knows only its own commands and their results:
@@ -48,7 +49,7 @@ type witnessLease struct {
 
 // witnessKeys lists what the sends with each key can say. Jobs with the key w pile up, because only their window separates them.
 var witnessKeys = map[string][]fsmpb.IfExists{
-	"w": {byWindow}, "i": {fsmpb.IfExists_IGNORE},
+	"w": {jobstate.ByWindow}, "i": {fsmpb.IfExists_IGNORE},
 	"r": {fsmpb.IfExists_REPLACE}, "u": {fsmpb.IfExists_UPDATE, fsmpb.IfExists_REPLACE, fsmpb.IfExists_IGNORE},
 }
 
@@ -253,18 +254,18 @@ func (w *witness) cancel() {
 	w.leases = slices.DeleteFunc(w.leases, func(l witnessLease) bool {
 		if l.key == job.key && !l.ended {
 			got := w.peek(&fsmpb.PeekMessages{Number: l.number})
-			l.ended = got == nil || got.State == cancelled
+			l.ended = got == nil || got.State == jobstate.Cancelled
 		}
 		return l.key == job.key && l.ended
 	})
-	if got := w.peek(&fsmpb.PeekMessages{Number: job.number}); got != nil && got.State != cancelled {
+	if got := w.peek(&fsmpb.PeekMessages{Number: job.number}); got != nil && got.State != jobstate.Cancelled {
 		w.t.Fatalf("after a cancel by its key, job %d is %v", job.number, got.State)
 	}
 }
 
 func (w *witness) wantKeys() {
 	for key, job := range w.newest {
-		if got := w.peek(&fsmpb.PeekMessages{Key: key}); !job.ended && (got.GetNumber() != job.number || got.State >= dead) {
+		if got := w.peek(&fsmpb.PeekMessages{Key: key}); !job.ended && (got.GetNumber() != job.number || got.State >= jobstate.Dead) {
 			w.t.Fatalf("job %d has not ended, but its key %s finds {%v}", job.number, key, got)
 		}
 	}

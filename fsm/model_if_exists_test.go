@@ -6,7 +6,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/codec"
 )
 
 // These are the rules for the values once and signal of IfExists.
@@ -67,7 +69,7 @@ func wasSent(e *fsmpb.Step) bool { return e.Kind == signalEntry && e.Sent == 1 }
 func (x *modelMessage) hasSends() bool { return slices.ContainsFunc(x.entries, wasSent) }
 
 func sentSignal(by *modelCaller, n *fsmpb.NewMessage) *fsmpb.Step {
-	return &fsmpb.Step{Kind: signalEntry, Name: "message", Value: contentOf(n.Content).Body, By: by.name, Sent: 1}
+	return &fsmpb.Step{Kind: signalEntry, Name: "message", Value: codec.ContentOf(n.Content).Body, By: by.name, Sent: 1}
 }
 
 // receiver returns the job that gets a message as a signal, or nil.
@@ -95,9 +97,9 @@ func (m *model) cannotTake(x *modelMessage, signals ...*fsmpb.Step) *fsmpb.Error
 	}
 	switch {
 	case !fit(signals):
-		return &fsmpb.Error{Code: CodeLimitReached}
+		return &fsmpb.Error{Code: errcode.LimitReached}
 	case x != nil && !fit(slices.Concat(x.entries, signals)):
-		return &fsmpb.Error{Code: CodeQueueFull}
+		return &fsmpb.Error{Code: errcode.QueueFull}
 	}
 	return nil
 }
@@ -192,7 +194,7 @@ func (m *model) bequeath(q *modelQueue, x *modelMessage, last uint64, unread []*
 
 func (m *model) warnOfLost(signals []*fsmpb.Step) {
 	for _, e := range signals {
-		m.warn(WarnUnreadSignals, e.Name)
+		m.warn(errcode.WarnUnreadSignals, e.Name)
 	}
 }
 

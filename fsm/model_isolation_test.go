@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
 )
 
 // These are rules for leases, schedules, stops and children. Those for keys are in
@@ -43,7 +44,7 @@ func (m *model) isolationEnd(q *modelQueue, x *modelMessage) int64 {
 		return 0
 	}
 	last := inARow[len(inARow)-1]
-	return max(last.FailedMs, last.UntilMs) + 60_000 + int64(hashOfAttempt(x.number, last.Delivery)%540_000)
+	return max(last.FailedMs, last.UntilMs) + 60_000 + int64(jobstate.HashOfAttempt(x.number, last.Delivery)%540_000)
 }
 
 func (m *model) isIsolated(q *modelQueue, x *modelMessage) bool {

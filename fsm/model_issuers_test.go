@@ -8,6 +8,8 @@ import (
 	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
 
+	"github.com/fastqueue/fastqueue/fsm/access"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -19,7 +21,7 @@ func (m *model) subject(s *fsmpb.Subject) (by *modelCaller) {
 				continue
 			}
 			if by == nil {
-				by = &modelCaller{id: SubjectID(s), name: name + ":" + s.Name, isSubject: true, queues: m.queues}
+				by = &modelCaller{id: access.SubjectID(s), name: name + ":" + s.Name, isSubject: true, queues: m.queues}
 			}
 			by.can = append(by.can, rule.Can...)
 		}
@@ -63,7 +65,7 @@ func (m *model) deleteIssuer(by *modelCaller, name string) *fsmpb.Result {
 		return err
 	}
 	if m.issuers[name] == nil {
-		return coded(CodeIssuerNotFound)
+		return coded(errcode.IssuerNotFound)
 	}
 	delete(m.issuers, name)
 	return &fsmpb.Result{}

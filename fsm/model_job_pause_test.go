@@ -6,7 +6,9 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 func (q *modelQueue) isPaused(group string) bool {
@@ -18,8 +20,8 @@ func (m *model) pauseBy(q *modelQueue, x *modelMessage, c *fsmpb.PauseRequest) {
 	if c == nil {
 		return
 	}
-	m.advise(c.Seconds > 86_400, WarnPauseShortened)
-	m.advise(!c.Group && c.Seconds > 3_600 && c.Seconds <= 86_400, WarnLongPause, fmt.Sprint(c.Seconds/60))
+	m.advise(c.Seconds > 86_400, errcode.WarnPauseShortened)
+	m.advise(!c.Group && c.Seconds > 3_600 && c.Seconds <= 86_400, errcode.WarnLongPause, fmt.Sprint(c.Seconds/60))
 	if c.Seconds == 0 {
 		return
 	}
@@ -149,7 +151,7 @@ func (c *comparison) pauseBesideHiddenRecord(t *rapid.T) {
 	for _, x := range c.model.jobs() {
 		if q, _ := c.model.locate(x.number); q != nil && x.hasHiddenRecord() {
 			urgent := withBody("pauses")
-			urgent.Priority, urgent.Group = MaxPriority, "pauser"
+			urgent.Priority, urgent.Group = limits.MaxPriority, "pauser"
 			c.say(t, sendAll(c.model.nameOf(q), urgent))
 			c.work(t, c.model.sent, &fsmpb.MessageReturn{Pause: &fsmpb.PauseRequest{Seconds: 2}})
 			return

@@ -7,23 +7,27 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/codec"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
 )
 
 // A worker can claim a key for a job that was sent without one.
 
-// firstJob returns the job for which a duplicate has waited, or 0.
-func (x *modelMessage) firstJob() uint64 { return indexEntry{text: x.name}.firstJob() }
+// FirstJob returns the job for which a duplicate has waited, or 0.
+func (x *modelMessage) firstJob() uint64 { return jobstate.IndexEntry{Text: x.name}.FirstJob() }
 
 // claim returns a job as not begun, and then treats it as a send with the key.
 func (m *model) claim(by *modelCaller, q *modelQueue, x *modelMessage, r *fsmpb.MessageReturn) (code string) {
 	n := &fsmpb.NewMessage{Content: x.content, Group: x.group, Key: r.Claim.Key, IfExists: r.Claim.IfExists}
 	hasBegun := x.began || len(x.tries) > 0 || x.isSaga()
 	switch {
-	case n.IfExists == byWindow || n.IfExists > sendAsSignal:
-		return CodeInvalid
+	case n.IfExists == jobstate.ByWindow || n.IfExists > sendAsSignal:
+		return errcode.Invalid
 	case x.needsForce:
-		return CodeCompensationsHeld
+		return errcode.CompensationsHeld
 	}
 	if _, code = m.endAttempt(q, x, &fsmpb.MessageReturn{NotBegun: true}, true); code != "" || x.place != "ready" || x.key != "" || x.claimed {
 		return code
@@ -45,7 +49,7 @@ func (m *model) claim(by *modelCaller, q *modelQueue, x *modelMessage, r *fsmpb.
 
 // hasOwnPurpose reports whether no other job with the same payload can stand for a job.
 func (x *modelMessage) hasOwnPurpose(n *fsmpb.NewMessage) bool {
-	content := contentOf(x.content)
+	content := codec.ContentOf(x.content)
 	isMark := func(a *fsmpb.Attribute) bool { return a.Name == "fastqueue.set" || a.Name == "fastqueue.copy_of" }
 	return x.sender == 0 || x.topic != "" || x.source != "" || content.Compensates != nil ||
 		x.parent != nil && n.IfExists != sendOnce || slices.ContainsFunc(content.Attributes, isMark)
@@ -159,7 +163,7 @@ func (m *model) claimUnlessDuplicate(q *modelQueue, x *modelMessage, n *fsmpb.Ne
 func (m *model) awaitFirst(q *modelQueue, x, first *modelMessage, n *fsmpb.NewMessage) {
 	fail := func(format string) {
 		x.name = ""
-		m.kill(q, x, fmt.Sprintf(format, MessageID(first.number)))
+		m.kill(q, x, fmt.Sprintf(format, jobid.Format(first.number)))
 	}
 	isInVain := x.parent != nil && first.hasDied()
 	switch {
@@ -175,8 +179,8 @@ func (m *model) awaitFirst(q *modelQueue, x, first *modelMessage, n *fsmpb.NewMe
 		x.claimed = true
 	default:
 		m.note("a duplicate waits for the first job", true)
-		x.name, x.dueMS = duplicatesOf(first.number).text, m.now
-		x.output = "waits for the result of job " + MessageID(first.number) + ", which has its key"
+		x.name, x.dueMS = duplicatesOf(first.number).Text, m.now
+		x.output = "waits for the result of job " + jobid.Format(first.number) + ", which has its key"
 		m.hold(q, x, "delayed", 60_000)
 	}
 }
@@ -234,7 +238,7 @@ func (c *comparison) claimKeys(t *rapid.T) {
 		step := one(t, "step", []string{"claim", "send", "claim", "end", "claim", "call", "other", "claim"})
 		if len(all) == 0 || step == "send" {
 			n := s.message(t, "a", fmt.Appendf(nil, "at %d", s.now))
-			n.Key, n.IfExists = "", byWindow
+			n.Key, n.IfExists = "", jobstate.ByWindow
 			c.say(t, sendAll("a", n))
 			continue
 		}

@@ -5,18 +5,20 @@ import (
 	"math"
 	"slices"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
 )
 
 // These rules say when another job, or another send, with the same key asks for the same work.
 
 func (x *modelMessage) isRivalOf(dead *modelMessage) bool {
-	return x.ifExists == fsmpb.IfExists_IGNORE || x.ifExists != byWindow && x.number > dead.number
+	return x.ifExists == fsmpb.IfExists_IGNORE || x.ifExists != jobstate.ByWindow && x.number > dead.number
 }
 
 // supersede lets the dead jobs with the key of x remember that it is done.
 func (m *model) supersede(q *modelQueue, x *modelMessage) {
-	if x.ifExists == byWindow || x.name == "" && q.hasWindow(x) {
+	if x.ifExists == jobstate.ByWindow || x.name == "" && q.hasWindow(x) {
 		return
 	}
 	for _, in := range []*modelQueue{q, m.queues[q.settings.DeadLetterQueue]} {
@@ -48,7 +50,7 @@ func (m *model) hasRival(q, to *modelQueue, x *modelMessage) bool {
 		return x.rival != 0
 	}
 	other := m.openWith(to, to.inGroup(x.group, x.key), x)
-	return other != nil && other.ifExists != byWindow || m.hasDeadReplacement(to, x)
+	return other != nil && other.ifExists != jobstate.ByWindow || m.hasDeadReplacement(to, x)
 }
 
 // hasDeadReplacement reports whether a newer payload for the key of x has died in q.
@@ -64,9 +66,9 @@ func (m *model) hasDeadReplacement(q *modelQueue, x *modelMessage) bool {
 			switch {
 			case o == nil || o.place == "done":
 				return false
-			case o.ifExists != byWindow && (replaces(o) || replaces(x)):
+			case o.ifExists != jobstate.ByWindow && (replaces(o) || replaces(x)):
 				return true
-			case x.ifExists == byWindow:
+			case x.ifExists == jobstate.ByWindow:
 				return false
 			}
 			below = o.number
@@ -87,7 +89,7 @@ func (m *model) cancelByKey(q *modelQueue, x *modelMessage, text string, how *fs
 			if o.stop != nil {
 				continue
 			}
-			return CodeCompensationsHeld
+			return errcode.CompensationsHeld
 		}
 		all = append(all, o)
 	}
@@ -110,7 +112,7 @@ func (m *model) continueSender(q *modelQueue, x *modelMessage, jobs []*fsmpb.Que
 	}
 	n := own[0].Message
 	isDelayed := n.GetDelayS() > 0 || n.DelayS == nil && q.settings.DelayS > 0
-	if !isDelayed || q.keyOf(n) == "" || n.IfExists != byWindow && n.IfExists != fsmpb.IfExists_IGNORE {
+	if !isDelayed || q.keyOf(n) == "" || n.IfExists != jobstate.ByWindow && n.IfExists != fsmpb.IfExists_IGNORE {
 		return
 	}
 	named := q.find(q.takenBy(m, q.keyOf(n)))

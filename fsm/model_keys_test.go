@@ -7,6 +7,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/fastqueue/fastqueue/fsm/access"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -42,7 +44,7 @@ func (m *model) createKey(by *modelCaller, c *fsmpb.CreateAPIKey) *fsmpb.Result 
 		return err
 	}
 	if isModelAdmin(c.Can) || slices.ContainsFunc(m.keys, func(k *fsmpb.APIKey) bool { return bytes.Equal(k.Hash, c.Hash) }) {
-		return coded(CodeInvalid)
+		return coded(errcode.Invalid)
 	}
 	k := &fsmpb.APIKey{Id: m.newID(), CreatedBy: by.name, Can: c.Can, Name: c.Name, Hash: c.Hash, CreatedMs: m.now, Owner: owner, NoSqs: c.NoSqs}
 	m.keys = append(m.keys, k)
@@ -57,9 +59,9 @@ func (m *model) updateKey(by *modelCaller, c *fsmpb.UpdateAPIKey) *fsmpb.Result 
 	k := m.key(c.Id)
 	switch {
 	case k == nil:
-		return coded(CodeAPIKeyNotFound)
+		return coded(errcode.APIKeyNotFound)
 	case isModelAdmin(c.Can), k.Owner != "" && len(c.Can) > 0:
-		return coded(CodeInvalid)
+		return coded(errcode.Invalid)
 	case len(c.Can) > 0:
 		k.Can = c.Can
 	}
@@ -78,14 +80,14 @@ func (m *model) deleteKey(by *modelCaller, c *fsmpb.DeleteAPIKey) *fsmpb.Result 
 	}
 	k := m.key(c.Id)
 	if k == nil || m.ownsKeys(by) && k.Owner != by.name {
-		return coded(CodeAPIKeyNotFound)
+		return coded(errcode.APIKeyNotFound)
 	}
 	m.removeKey(k)
 	return &fsmpb.Result{}
 }
 
 func (m *model) removeKey(k *fsmpb.APIKey) {
-	delete(m.due, expiryDue(k))
+	delete(m.due, access.ExpiryDue(k))
 	m.keys = slices.DeleteFunc(m.keys, func(o *fsmpb.APIKey) bool { return o == k })
 	m.forget(func(l *modelList) bool { return l.id == k.Id })
 }
@@ -100,11 +102,11 @@ func (m *model) key(id uint64) *fsmpb.APIKey {
 }
 
 func (m *model) expireKey(k *fsmpb.APIKey, days uint32) {
-	delete(m.due, expiryDue(k))
+	delete(m.due, access.ExpiryDue(k))
 	k.ExpiresMs = 0
 	if days > 0 {
 		k.ExpiresMs = m.now + int64(days)*24*time.Hour.Milliseconds()
-		m.due[expiryDue(k)] = true
+		m.due[access.ExpiryDue(k)] = true
 	}
 }
 

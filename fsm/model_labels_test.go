@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/codec"
 )
 
 // These are the rules of the setting labels. The model has no index, only the work of its timer.
@@ -34,7 +35,7 @@ func withLabels(t *rapid.T, content []byte) []byte {
 	all := []*fsmpb.Attribute{
 		textAttribute("group", "g1"), textAttribute("order", one(t, "order", orderValues)), textAttribute("region", one(t, "region", regionValues)),
 	}
-	return encode(&fsmpb.Content{Body: contentOf(content).Body, Attributes: one(t, "of these", [][]*fsmpb.Attribute{all[1:], all[1:2], all, all[2:]})})
+	return encode(&fsmpb.Content{Body: codec.ContentOf(content).Body, Attributes: one(t, "of these", [][]*fsmpb.Attribute{all[1:], all[1:2], all, all[2:]})})
 }
 
 // readLabels pays for the content of a job that sends others.
@@ -57,8 +58,8 @@ func (m *model) inherit(kind string, q *modelQueue, x *modelMessage, to *modelQu
 		n = proto.CloneOf(n)
 		n.Group = x.group
 	}
-	for _, a := range contentOf(x.content).Attributes {
-		content := contentOf(n.Content)
+	for _, a := range codec.ContentOf(x.content).Attributes {
+		content := codec.ContentOf(n.Content)
 		isShared := a.Name != "group" && slices.Contains(q.settings.Labels, a.Name) && slices.Contains(to.settings.Labels, a.Name)
 		hasOwn := slices.ContainsFunc(content.Attributes, func(own *fsmpb.Attribute) bool { return own.Name == a.Name })
 		if isShared && !hasOwn && len(a.GetStringValue()) <= 256 {
@@ -129,7 +130,7 @@ func (m *model) wantLabels(t *rapid.T, f *FSM) {
 	for name, q := range m.queues {
 		for i, filter := range filters {
 			var got, want []uint64
-			v.scanCandidates(f.state.queues[name].rec, filter, after, func(number uint64, _ []byte) bool {
+			v.ScanCandidates(f.state.queues[name].Rec, filter, after, func(number uint64, _ []byte) bool {
 				got = append(got, number)
 				return true
 			})
@@ -154,7 +155,7 @@ func (x *modelMessage) hasLabels(f *fsmpb.MessageFilter) bool {
 		isIt := func(a *fsmpb.Attribute) bool {
 			return a.Name == wanted.Name && a.GetStringValue() == wanted.GetStringValue()
 		}
-		if !slices.ContainsFunc(contentOf(x.content).Attributes, isIt) {
+		if !slices.ContainsFunc(codec.ContentOf(x.content).Attributes, isIt) {
 			return false
 		}
 	}

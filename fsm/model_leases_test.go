@@ -5,12 +5,15 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 func (m *model) receive(by uint64, q *modelQueue, c *fsmpb.ReceiveMessage) *fsmpb.Result {
 	if q.storesNothing() {
-		return coded(CodeInvalid)
+		return coded(errcode.Invalid)
 	}
 	if c.Tries || c.Pushed {
 		c = proto.CloneOf(c)
@@ -31,7 +34,7 @@ func (m *model) receive(by uint64, q *modelQueue, c *fsmpb.ReceiveMessage) *fsmp
 		return whole
 	}
 	leases := q.settings.MaxLeased
-	result.Limited = c.Pushed && (q.hasRate() || m.limiterOf(q) != nil || q.settings.MaxLeasedPerGroup > 0 || leases != 0 && leases != MaxLeasesPerQueue)
+	result.Limited = c.Pushed && (q.hasRate() || m.limiterOf(q) != nil || q.settings.MaxLeasedPerGroup > 0 || leases != 0 && leases != limits.MaxLeasesPerQueue)
 	var received []*modelMessage
 	var last *modelMessage
 	bytes, room, allowed, shares := 0, min(m.room(q), m.askLimiter(q)), m.allowed(q), map[string]int{}
@@ -48,7 +51,7 @@ func (m *model) receive(by uint64, q *modelQueue, c *fsmpb.ReceiveMessage) *fsmp
 		}
 		size, failed := x.weight(), c.History && len(x.failures) > 0
 		if failed {
-			size += maxFailuresBytes
+			size += jobstate.MaxFailuresBytes
 		}
 		if bytes > 0 && bytes+size > m.budget.receiveBytes {
 			break
@@ -218,7 +221,7 @@ func (m *model) changeVisibility(by *modelCaller, q *modelQueue, changes []*fsmp
 		m.writeOutput(q, c.Receipt, c.Output)
 		x, code := m.received(q, c.Receipt)
 		if x != nil && x.receivedMS == 0 {
-			code = CodeMessageNotLeased
+			code = errcode.MessageNotLeased
 		}
 		if code == "" && c.Step != nil {
 			if err := m.save(by, q, x, c, all); err != nil {
@@ -232,7 +235,7 @@ func (m *model) changeVisibility(by *modelCaller, q *modelQueue, changes []*fsmp
 			}
 		}
 		if code == "" {
-			m.advise(x.mustRollBack(), WarnJobStopped)
+			m.advise(x.mustRollBack(), errcode.WarnJobStopped)
 			if c.Progress != nil {
 				x.output = *c.Progress
 			}

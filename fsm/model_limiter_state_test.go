@@ -6,7 +6,9 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
 )
 
 const (
@@ -18,13 +20,13 @@ const (
 // limiterLines formats tickets, waiting groups and full targets as storedState does.
 func (q *modelQueue) limiterLines() []string {
 	targets := slices.Sorted(slices.Values(q.fullTargets))
-	lines := []string{fmt.Sprintf(limitsOfMember, q.id, len(q.waits), targets, q.watch.GetJobs(), q.watch.GetStuck(), q.turnsLeft, hashOfGroup(q.claim))}
+	lines := []string{fmt.Sprintf(limitsOfMember, q.id, len(q.waits), targets, q.watch.GetJobs(), q.watch.GetStuck(), q.turnsLeft, jobstate.HashOfGroup(q.claim))}
 	for group := range q.waits {
-		lines = append(lines, fmt.Sprintf(waitingGroup, q.id, hashOfGroup(group)))
+		lines = append(lines, fmt.Sprintf(waitingGroup, q.id, jobstate.HashOfGroup(group)))
 	}
 	for _, group := range append(sortedKeys(q.groupRates), wholeLimiter) {
 		for i, t := range q.line(group) {
-			lines = append(lines, fmt.Sprintf(ticketOfMember, i, q.id, hashOfGroup(group), t.member.id, t.turnEndMS, t.absent, t.lapses > 0))
+			lines = append(lines, fmt.Sprintf(ticketOfMember, i, q.id, jobstate.HashOfGroup(group), t.member.id, t.turnEndMS, t.absent, t.lapses > 0))
 		}
 	}
 	return lines
@@ -75,9 +77,9 @@ func (m *model) wantLimiterReasons(t *rapid.T, f *FSM, q *modelQueue) {
 		switch why.Blocker {
 		case "":
 			isRight = len(limits) == 0 && !q.waitsForTargets()
-		case BlockedByLimiter:
+		case errcode.BlockedByLimiter:
 			isRight = slices.Contains(limits, why.Limit) && !q.waitsForTargets()
-		case BlockedByFullTarget:
+		case errcode.BlockedByFullTarget:
 			isRight = q.waitsForTargets()
 		}
 		if !isRight {
@@ -93,7 +95,7 @@ func (m *model) limitsFor(q *modelQueue, x *modelMessage) (limits []string) {
 		if _, limit := m.freeRoom(l, group); limit != "" {
 			limits = append(limits, limit)
 		} else if m.share(l, group, q) == 0 || q.waits[group] {
-			limits = append(limits, BlockedByTurn)
+			limits = append(limits, errcode.BlockedByTurn)
 		}
 	}
 	return limits

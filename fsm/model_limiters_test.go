@@ -6,7 +6,10 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // These are the rules of limiters. The model keeps no list of members and no sums, and does not note
@@ -70,9 +73,9 @@ func (m *model) cannotJoin(by *modelCaller, before string, next *fsmpb.QueueSett
 		m.note("a caller may not join a limiter", true)
 		return by.lacks(fsmpb.Verb_SEND, next.LimitedBy)
 	case l == nil:
-		return coded(CodeQueueNotFound)
+		return coded(errcode.QueueNotFound)
 	case !l.isLimiter(), by.distrusts(l), next.DeleteWhenIdleS != 0:
-		return coded(CodeInvalid)
+		return coded(errcode.Invalid)
 	}
 	return nil
 }
@@ -125,24 +128,24 @@ func (q *modelQueue) countIn(group, place string) (n int) {
 	return n
 }
 
-// freeRoom returns how many more jobs a limiter allows, and the name of the limit if there are none.
+// queuestate.FreeRoom returns how many more jobs a limiter allows, and the name of the limit if there are none.
 func (m *model) freeRoom(l *modelQueue, group string) (jobs int, limit string) {
 	leased := 0
 	for _, q := range m.membersOf(l) {
 		leased += q.countIn(group, "leased")
 	}
-	leases, starts := int(cmp.Or(l.settings.MaxLeased, MaxLeasesPerQueue))-leased, m.allowed(l)
+	leases, starts := int(cmp.Or(l.settings.MaxLeased, limits.MaxLeasesPerQueue))-leased, m.allowed(l)
 	if rate := int(l.settings.MaxPerSecond); rate > 0 { // an eighth in each tenth of a second
 		starts = min(starts, (rate+7)/8-l.switches.rate.used(m.now+900))
 	}
-	isPaused, names := l.pause != nil, []string{BlockedByJobPause, BlockedByLeases, BlockedByRate}
+	isPaused, names := l.pause != nil, []string{errcode.BlockedByJobPause, errcode.BlockedByLeases, errcode.BlockedByRate}
 	if group != wholeLimiter {
 		used := cmp.Or(l.groupRates[group], &modelGroupRate{}).deliveries.used(m.now, l.periodMS())
-		leases = int(cmp.Or(l.settings.MaxLeasedPerGroup, MaxLeasesPerQueue)) - leased
-		starts = int(cmp.Or(l.settings.MaxPerPeriodPerGroup, MaxLeasesPerQueue)) - used
-		isPaused, names = l.isPaused(group), []string{BlockedByGroupPause, BlockedByGroupLeases, BlockedByGroupRate}
+		leases = int(cmp.Or(l.settings.MaxLeasedPerGroup, limits.MaxLeasesPerQueue)) - leased
+		starts = int(cmp.Or(l.settings.MaxPerPeriodPerGroup, limits.MaxLeasesPerQueue)) - used
+		isPaused, names = l.isPaused(group), []string{errcode.BlockedByGroupPause, errcode.BlockedByGroupLeases, errcode.BlockedByGroupRate}
 	} else if l.settings.Paused != 0 {
-		return 0, BlockedByQueuePause
+		return 0, errcode.BlockedByQueuePause
 	}
 	if i := slices.Index([]bool{isPaused, leases <= 0, starts <= 0}, true); i >= 0 {
 		return 0, names[i]
@@ -206,12 +209,12 @@ func (m *model) share(l *modelQueue, group string, q *modelQueue) (jobs int) {
 // refuse gives a member a ticket, or makes its ticket present again.
 func (m *model) refuse(l *modelQueue, group string, q *modelQueue) {
 	free, limit := m.freeRoom(l, group)
-	m.note("a limiter refuses a member at max_leased", limit == BlockedByLeases)
-	m.note("a limiter refuses a member at its rate", limit == BlockedByRate)
-	m.note("a limiter refuses a member in a job's pause", limit == BlockedByJobPause)
-	m.note("a limiter refuses a group at its leases", limit == BlockedByGroupLeases)
-	m.note("a limiter refuses a group at its rate", limit == BlockedByGroupRate)
-	m.note("a limiter refuses a paused group", limit == BlockedByGroupPause)
+	m.note("a limiter refuses a member at max_leased", limit == errcode.BlockedByLeases)
+	m.note("a limiter refuses a member at its rate", limit == errcode.BlockedByRate)
+	m.note("a limiter refuses a member in a job's pause", limit == errcode.BlockedByJobPause)
+	m.note("a limiter refuses a group at its leases", limit == errcode.BlockedByGroupLeases)
+	m.note("a limiter refuses a group at its rate", limit == errcode.BlockedByGroupRate)
+	m.note("a limiter refuses a paused group", limit == errcode.BlockedByGroupPause)
 	m.note("a limiter keeps its room for another member", free > 0 && group == wholeLimiter)
 	m.note("a limiter keeps a group for another member", free > 0 && group != wholeLimiter)
 	tickets := l.line(group)
@@ -228,7 +231,7 @@ func (m *model) refuse(l *modelQueue, group string, q *modelQueue) {
 func (m *model) askLimiter(q *modelQueue) int {
 	l := m.limiterOf(q)
 	if l == nil {
-		return MaxLeasesPerQueue
+		return limits.MaxLeasesPerQueue
 	}
 	share := m.share(l, wholeLimiter, q)
 	if share == 0 && m.ownDeliverable(q) > 0 {
@@ -328,7 +331,7 @@ func (m *model) reviewLimiters() {
 			}
 		}
 		groups := sortedKeys(m.queues[name].groupRates)
-		slices.SortFunc(groups, func(a, b string) int { return cmp.Compare(hashOfGroup(a), hashOfGroup(b)) })
+		slices.SortFunc(groups, func(a, b string) int { return cmp.Compare(jobstate.HashOfGroup(a), jobstate.HashOfGroup(b)) })
 		for _, group := range groups {
 			m.reviewGroupLine(m.queues[name], group)
 		}
@@ -348,7 +351,7 @@ func (m *model) reviewLimiters() {
 }
 
 func (m *model) reviewGroupLine(l *modelQueue, group string) {
-	if l.reviewFrom != 0 && hashOfGroup(group) >= l.reviewFrom {
+	if l.reviewFrom != 0 && jobstate.HashOfGroup(group) >= l.reviewFrom {
 		return
 	}
 	m.dropTickets(l, group, func(t *modelTicket) bool { return t.member.countIn(group, "ready") == 0 })
@@ -375,7 +378,7 @@ func (q *modelQueue) setWaits(group string, waits bool) {
 	}
 }
 
-// giveTurns ends the turns whose time is over, and gives one to each ticket with a share.
+// GiveTurns ends the turns whose time is over, and gives one to each ticket with a share.
 func (m *model) giveTurns(l *modelQueue, group string) (changed bool) {
 	beginTurn := func(t *modelTicket) {
 		m.note("a member that has missed a turn gets a long one", t.lapses > 0)
@@ -444,7 +447,7 @@ func (m *model) nextChange(l *modelQueue, group string) int64 {
 func (m *model) adviseMissingGroup(q *modelQueue, x *modelMessage, how string) {
 	if l := m.limiterOf(q); l != nil && how == "done" && x.group == "" {
 		o := l.settings
-		limitsAll := o.MaxPerSecond+o.MaxPerPeriod > 0 || o.MaxLeased%MaxLeasesPerQueue > 0
-		m.advise(!limitsAll && o.MaxLeasedPerGroup+uint64(o.MaxPerPeriodPerGroup) > 0, WarnLimiterNeedsGroup, m.nameOf(l))
+		limitsAll := o.MaxPerSecond+o.MaxPerPeriod > 0 || o.MaxLeased%limits.MaxLeasesPerQueue > 0
+		m.advise(!limitsAll && o.MaxLeasedPerGroup+uint64(o.MaxPerPeriodPerGroup) > 0, errcode.WarnLimiterNeedsGroup, m.nameOf(l))
 	}
 }

@@ -3,25 +3,28 @@ package fsm
 import (
 	"slices"
 
+	"github.com/fastqueue/fastqueue/fsm/access"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 func (m *model) login(c *fsmpb.Login) *fsmpb.Result {
 	u := m.user(c.User)
 	if u == nil {
-		return coded(CodeUserChanged)
+		return coded(errcode.UserChanged)
 	}
 	var current []*fsmpb.TokenFamily
 	var sameKind []int
 	for _, f := range u.Logins {
-		if m.now < f.RotatedMs+RefreshTokenLife.Milliseconds() {
+		if m.now < f.RotatedMs+limits.RefreshTokenLife.Milliseconds() {
 			if f.Browser == c.Browser {
 				sameKind = append(sameKind, len(current))
 			}
 			current = append(current, f)
 		}
 	}
-	if len(sameKind) == MaxLoginsPerUser {
+	if len(sameKind) == limits.MaxLoginsPerUser {
 		current = slices.Delete(current, sameKind[0], sameKind[0]+1)
 	}
 	f := &fsmpb.TokenFamily{Id: m.newID(), Generation: 1, RotatedMs: m.now, Browser: c.Browser}
@@ -38,16 +41,16 @@ func showLogin(u *fsmpb.User, id, generation uint64, rotatedMS int64) *fsmpb.Res
 func (m *model) refresh(c *fsmpb.RefreshToken) *fsmpb.Result {
 	u := m.byID(c.User)
 	for _, f := range u.GetLogins() {
-		if f.Id != c.Family || m.now >= f.RotatedMs+RefreshTokenLife.Milliseconds() {
+		if f.Id != c.Family || m.now >= f.RotatedMs+limits.RefreshTokenLife.Milliseconds() {
 			continue
 		}
 		recent := slices.DeleteFunc(slices.Clone(f.Recent), func(r *fsmpb.Rotation) bool {
-			return m.now-r.RotatedMs > RefreshGrace.Milliseconds()
+			return m.now-r.RotatedMs > limits.RefreshGrace.Milliseconds()
 		})
 		if c.Generation == f.Generation {
 			f.Generation++
 			f.RotatedMs = m.now
-			if len(recent) == maxRecentRotations {
+			if len(recent) == access.MaxRecentRotations {
 				recent = recent[1:]
 			}
 			f.Recent = append(recent, &fsmpb.Rotation{Generation: f.Generation, RotatedMs: m.now})
@@ -59,9 +62,9 @@ func (m *model) refresh(c *fsmpb.RefreshToken) *fsmpb.Result {
 			}
 		}
 		m.logout(c.User, c.Family)
-		return coded(CodeRefreshReused)
+		return coded(errcode.RefreshReused)
 	}
-	return coded(CodeRefreshInvalid)
+	return coded(errcode.RefreshInvalid)
 }
 
 // logout revokes a login with all of its tokens.

@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
@@ -63,11 +64,11 @@ func (m *model) operationOnce(p *fsmpb.Principal, by *modelCaller, queue string,
 		result.Repeated = true
 		return result
 	case o.Number < l.floor:
-		return failedWith(CodeInvalid)
+		return failedWith(errcode.Invalid)
 	case o.Number >= l.floor+16_384:
-		return failedWith(CodeLimitReached)
+		return failedWith(errcode.LimitReached)
 	case o.TimeMs+life <= m.now, o.TimeMs-life > m.now:
-		return failedWith(CodeSessionExpired)
+		return failedWith(errcode.SessionExpired)
 	}
 	if l.untilMS = max(l.untilMS, o.TimeMs+life); l.id == 0 {
 		l.id, m.clients[name] = m.newID(), l
@@ -80,7 +81,7 @@ func (m *model) operationOnce(p *fsmpb.Principal, by *modelCaller, queue string,
 	for number, other := range l.lines {
 		late = late || line != "" && other == line && number > o.Number
 	}
-	result := failedWith(CodeOutOfOrder)
+	result := failedWith(errcode.OutOfOrder)
 	if !late {
 		result = m.operation(p, queue, o)
 	}
@@ -120,7 +121,7 @@ func (m *model) clientDue(id uint64) {
 func (m *model) operation(p *fsmpb.Principal, queue string, o *fsmpb.Operation) *fsmpb.OperationResult {
 	c := commandOf(p, queue, o)
 	if c == nil {
-		return failedWith(CodeInvalid)
+		return failedWith(errcode.Invalid)
 	}
 	result := operationResultOf(m.command(c))
 	m.unmerged = append(m.unmerged, unmerged{c, result})

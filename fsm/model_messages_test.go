@@ -4,7 +4,9 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
@@ -23,7 +25,7 @@ func (m *model) send(by *modelCaller, q *modelQueue, messages []*fsmpb.NewMessag
 			e := &fsmpb.SendException{Index: uint32(i), Error: m.cannotTake(x, sentSignal(by, n))}
 			isBraked := m.quotaOf(q).GetFull() && !by.isSchedule && !m.quotaSeesContinued(n)
 			if parent == nil && (isBraked || m.isAtWorkersLimit(q, n) && !x.wait.endsWith(sentSignal(by, n))) {
-				e.Error = &fsmpb.Error{Code: CodeQueueFull}
+				e.Error = &fsmpb.Error{Code: errcode.QueueFull}
 			}
 			if err := by.mayNotContinue(n); err != nil {
 				e.Error = err
@@ -51,14 +53,14 @@ func (m *model) send(by *modelCaller, q *modelQueue, messages []*fsmpb.NewMessag
 			err = by.mayNotContinue(n)
 		}
 		if err == nil && parent == nil && m.quotaRejects(by, q, n, older) {
-			err = &fsmpb.Error{Code: CodeQueueFull}
+			err = &fsmpb.Error{Code: errcode.QueueFull}
 		}
 		if err != nil {
 			result.Exceptions = append(result.Exceptions, &fsmpb.SendException{Index: uint32(i), Error: err})
 			continue
 		}
 		if older == nil && parent == nil && m.isTooLongFor(q, n) {
-			full := &fsmpb.Error{Code: CodeQueueFull}
+			full := &fsmpb.Error{Code: errcode.QueueFull}
 			if slices.ContainsFunc(messages, continuesJob) || len(messages) > 1 && slices.ContainsFunc(messages, isReplacement) { // then the stored ones need not be the first
 				result.Exceptions = append(result.Exceptions, &fsmpb.SendException{Index: uint32(i), Error: full})
 			} else {
@@ -83,7 +85,7 @@ func (m *model) pushWithKey(sender uint64, q *modelQueue, n *fsmpb.NewMessage, s
 func (m *model) takeKeyOf(q *modelQueue, x *modelMessage, n *fsmpb.NewMessage) {
 	key, window := q.keyOf(n), uint32(0)
 	x.once, x.kept = n.IfExists == sendOnce, x.kept || n.IfExists == sendAsSignal
-	if n.IfExists == byWindow || x.once {
+	if n.IfExists == jobstate.ByWindow || x.once {
 		window = q.settings.DeduplicationWindowS
 	}
 	if x.once {
@@ -269,7 +271,7 @@ func (m *model) named(q *modelQueue, r *fsmpb.Receipt) (x *modelMessage, code st
 		return m.received(q, r)
 	}
 	if x = q.find(r.GetNumber()); x == nil {
-		return nil, CodeMessageNotFound
+		return nil, errcode.MessageNotFound
 	}
 	return x, ""
 }
@@ -281,16 +283,16 @@ func (m *model) received(q *modelQueue, r *fsmpb.Receipt) (x *modelMessage, code
 	}
 	if letters := m.queues[q.settings.DeadLetterQueue]; x == nil && r.GetQueue() == q.id && letters != nil {
 		if dead := letters.find(r.GetNumber()); dead != nil && dead.deliveries > 0 {
-			return nil, CodeReceiptSuperseded
+			return nil, errcode.ReceiptSuperseded
 		}
 	}
 	switch {
 	case x == nil || x.deliveries == 0:
-		return nil, CodeMessageNotFound
+		return nil, errcode.MessageNotFound
 	case x.deliveries != r.GetDelivery():
-		return nil, CodeReceiptSuperseded
+		return nil, errcode.ReceiptSuperseded
 	case q.settings.Fifo != 0 && x.receivedMS != 0 && x.place != "leased":
-		return nil, CodeMessageNotLeased
+		return nil, errcode.MessageNotLeased
 	}
 	return x, ""
 }

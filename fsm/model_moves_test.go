@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -29,11 +30,11 @@ func (m *model) target(q *modelQueue, x *modelMessage, name string, died, byID b
 	case name == "" || to == q || died && (to == nil || full || other || to.isTemporary() || x.hasSends() || x.isSaga()):
 		return q, ""
 	case to == nil:
-		return nil, CodeQueueNotFound
+		return nil, errcode.QueueNotFound
 	case other:
-		return nil, CodeInvalid
+		return nil, errcode.Invalid
 	case full:
-		return nil, CodeQueueFull
+		return nil, errcode.QueueFull
 	case isBusy:
 		return nil, "busy"
 	}
@@ -158,12 +159,12 @@ func (m *model) returnByID(by *modelCaller, q *modelQueue, x *modelMessage, r *f
 	holder := to.takenBy(m, key)
 	if x.hasDied() && x.wait == nil && !died && !r.Force && m.hasRival(q, to, x) {
 		m.metRival = true
-		return nil, CodeKeyTaken
+		return nil, errcode.KeyTaken
 	}
 	if holder == 0 {
 		m.takeKey(to, key, x.number, 0)
 	} else if holder != x.number && !r.Force && (to != q || q.successorOf(x) == nil) {
-		return nil, CodeKeyTaken
+		return nil, errcode.KeyTaken
 	}
 	x.content, x.edited = content, x.edited || r.Body != nil
 	if r.Body != nil {

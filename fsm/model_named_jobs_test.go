@@ -8,7 +8,10 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/fastqueue/fastqueue/fsm/access"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
+	"github.com/fastqueue/fastqueue/fsm/query"
 )
 
 func (x *modelMessage) isOpen() bool {
@@ -111,7 +114,7 @@ func (m *model) replace(q *modelQueue, older, x *modelMessage, how fsmpb.IfExist
 	}
 	q.find(x.waitsFor).replacedBy, x.dueMS = x.number, m.now+wait
 	m.stopReplaced(q, q.find(x.waitsFor))
-	return untilLeaseEnds
+	return jobstate.UntilLeaseEnds
 }
 
 // cancelReplaced ends a leased job that was replaced and then not deleted. It returns q.
@@ -183,8 +186,8 @@ func (m *model) peekByKey(q *modelQueue, group, key string, ended bool) uint64 {
 }
 
 // wantKeys compares what peeks and searches find by keys, and searches by the IDs of these jobs.
-func (m *model) wantKeys(t *rapid.T, v *View) {
-	admin, names := &caller{can: []*fsmpb.Right{{Verb: fsmpb.Verb_ADMIN}}}, slices.Sorted(maps.Keys(m.queues))
+func (m *model) wantKeys(t *rapid.T, v *query.View) {
+	admin, names := &access.Caller{Can: []*fsmpb.Right{{Verb: fsmpb.Verb_ADMIN}}}, slices.Sorted(maps.Keys(m.queues))
 	wantFound := func(c *fsmpb.FindJobs, numberIn func(*modelQueue) uint64) {
 		var got, want []string
 		for _, name := range names {
@@ -192,7 +195,7 @@ func (m *model) wantKeys(t *rapid.T, v *View) {
 				want = append(want, fmt.Sprint(name, "/", x.number, " ", x.place))
 			}
 		}
-		for _, p := range v.findJobs(admin, c).GetFound().Jobs {
+		for _, p := range v.FindJobs(admin, c).GetFound().Jobs {
 			got = append(got, fmt.Sprint(p.Queue, "/", p.Number, " ", placeOf(p.State)))
 		}
 		if !slices.Equal(got, want) {
@@ -203,7 +206,7 @@ func (m *model) wantKeys(t *rapid.T, v *View) {
 		for _, name := range names {
 			for _, ended := range []bool{false, true} {
 				c := &fsmpb.PeekMessages{Queue: name, Group: k[0], Key: k[1], Ended: ended}
-				got, want := only(v.peek(admin, c).GetPeek().GetMessages()).GetNumber(), m.peekByKey(m.queues[name], k[0], k[1], ended)
+				got, want := only(v.Peek(admin, c).GetPeek().GetMessages()).GetNumber(), m.peekByKey(m.queues[name], k[0], k[1], ended)
 				if got != want {
 					t.Fatalf("a peek with %v finds job %d, in the model %d", c, got, want)
 				}

@@ -4,7 +4,10 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/codec"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
 )
 
 // These are the rules of the setting on_dead.
@@ -19,16 +22,16 @@ func (m *model) cannotNotify(by *modelCaller, name, target string, fifo uint32) 
 	}
 	err := by.lacks(fsmpb.Verb_SEND, target)
 	if err == nil && m.cannotDieIn(name, target, fifo) {
-		return coded(CodeInvalid)
+		return coded(errcode.Invalid)
 	}
 	return err
 }
 
 func modelNotice(queue string, x *modelMessage, reason string) *fsmpb.NewMessage {
-	content := contentOf(x.content)
+	content := codec.ContentOf(x.content)
 	content.Compensates = nil
 	content.Planned = ""
-	values := map[string]string{"id": MessageID(x.number), "queue": queue, "error": cmp.Or(reason, "dead")}
+	values := map[string]string{"id": jobid.Format(x.number), "queue": queue, "error": cmp.Or(reason, "dead")}
 	for _, name := range sortedKeys(values) {
 		isOld := func(a *fsmpb.Attribute) bool { return a.Name == "fastqueue.dead."+name }
 		content.Attributes = slices.DeleteFunc(content.Attributes, isOld)

@@ -6,6 +6,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
 )
 
 // These actions lead jobs to the rules of keys, stops, isolation and schedules that few random commands reach.
@@ -55,7 +56,7 @@ func (c *comparison) emptyQueue(t *rapid.T) string {
 func (s *speaker) order(t *rapid.T, queue string) *fsmpb.NewMessage {
 	n := s.message(t, queue, withBody("order").Content)
 	n.Key, n.Group, n.Set = "j1", "g1", ""
-	how := []fsmpb.IfExists{fsmpb.IfExists_IGNORE, fsmpb.IfExists_REPLACE, fsmpb.IfExists_UPDATE, byWindow}
+	how := []fsmpb.IfExists{fsmpb.IfExists_IGNORE, fsmpb.IfExists_REPLACE, fsmpb.IfExists_UPDATE, jobstate.ByWindow}
 	return s.withIfExists(n, one(t, "if exists", how))
 }
 

@@ -8,7 +8,10 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/codec"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
 )
 
 // orderWitness sends orders with one key to a queue. It knows no rule of keys,
@@ -75,7 +78,7 @@ func (w *orderWitness) wait() {
 func (w *orderWitness) resend() {
 	how := one(w.t, "if exists", []fsmpb.IfExists{fsmpb.IfExists_REPLACE, fsmpb.IfExists_IGNORE, fsmpb.IfExists_UPDATE})
 	if len(w.orders) == 0 && rarely(w.t, "by the window", 2) {
-		how = byWindow
+		how = jobstate.ByWindow
 	}
 	if sent := w.apply(sendWithKey("q", "k", how)).GetSend(); sent.Stored == 1 {
 		w.orders = append(w.orders, &witnessedOrder{number: sent.First})
@@ -90,30 +93,30 @@ func (w *orderWitness) unfinished() []*witnessedOrder {
 	return slices.DeleteFunc(slices.Clone(w.orders), func(o *witnessedOrder) bool { return o.job == nil })
 }
 
-// isUnsettled reports whether an order holds a refund, or is in its commit.
+// IsUnsettled reports whether an order holds a refund, or is in its commit.
 func (o *witnessedOrder) isUnsettled() bool {
-	return o.job.GetRollback().GetCompensations() > 0 || o.job.GetRollback().GetState() == sagaCommitting
+	return o.job.GetRollback().GetCompensations() > 0 || o.job.GetRollback().GetState() == jobstate.SagaCommitting
 }
 
 func (w *orderWitness) review() {
 	w.refunds = nil
 	peek := &fsmpb.PeekMessages{Queue: "refunds", Filter: &fsmpb.MessageFilter{}, Limit: 1_000}
 	for _, p := range (&driver{fsm: w.f}).query(&fsmpb.Query{Op: &fsmpb.Query_PeekMessages{PeekMessages: peek}}).GetPeek().GetMessages() {
-		if len(p.Failures) > 0 && strings.HasPrefix(p.Failures[0].Error, WarnCompensationInDoubt) { // it waits for an operator
-			if o := w.order(contentOf(p.Message.Content).Compensates.GetJob()); !o.atCarrier {
+		if len(p.Failures) > 0 && strings.HasPrefix(p.Failures[0].Error, errcode.WarnCompensationInDoubt) { // it waits for an operator
+			if o := w.order(codec.ContentOf(p.Message.Content).Compensates.GetJob()); !o.atCarrier {
 				w.t.Fatalf("%+v has a refund in doubt, but no commit", o)
 			}
 			continue
 		}
 		w.refunds = append(w.refunds, p.Number)
 		w.reached["refund"]++
-		if o := w.order(contentOf(p.Message.Content).Compensates.GetJob()); !o.decided || o.atCarrier {
+		if o := w.order(codec.ContentOf(p.Message.Content).Compensates.GetJob()); !o.decided || o.atCarrier {
 			w.t.Fatalf("%+v is refunded", o)
 		}
 	}
 	isBehindOrder := false
 	for _, o := range w.orders {
-		if o.job = w.look("q", o.number); o.job.GetState() > dead {
+		if o.job = w.look("q", o.number); o.job.GetState() > jobstate.Dead {
 			o.job = nil
 		}
 		if o.job == nil {
@@ -123,14 +126,14 @@ func (w *orderWitness) review() {
 			w.t.Fatalf("the carrier has got the order, but its commit is void: %v", o.job)
 		}
 		w.wantReasonToWait(o, isBehindOrder)
-		isBehindOrder = isBehindOrder || o.job.State != dead || o.isUnsettled()
+		isBehindOrder = isBehindOrder || o.job.State != jobstate.Dead || o.isUnsettled()
 	}
 }
 
 func (w *orderWitness) wantReasonToWait(o *witnessedOrder, isBehindOrder bool) {
 	since := o.freeMS
 	switch o.freeMS = 0; {
-	case o.receipt != nil || o.job.State != delayed:
+	case o.receipt != nil || o.job.State != jobstate.Delayed:
 	case isBehindOrder:
 		w.reached["wait behind an order"]++
 	case len(w.refunds) > 0:
@@ -160,14 +163,14 @@ func (w *orderWitness) work() {
 		w.begin(w.order(d.Number), r)
 		return
 	}
-	i := slices.IndexFunc(w.orders, func(o *witnessedOrder) bool { return o.job.GetState() == leased })
+	i := slices.IndexFunc(w.orders, func(o *witnessedOrder) bool { return o.job.GetState() == jobstate.Leased })
 	if i < 0 {
 		return
 	}
 	o := w.orders[i]
 	r := &fsmpb.MessageReturn{Receipt: o.receipt}
 	switch work := one(w.t, "work", []string{"ship", "bug", "give up", "error", "finish"}); {
-	case work == "finish", o.job.Rollback.GetState() == sagaCommitted:
+	case work == "finish", o.job.Rollback.GetState() == jobstate.SagaCommitted:
 		w.apply(commandOf(nil, "q", &fsmpb.Operation{Delete: o.receipt}))
 		return
 	case work == "ship":
@@ -181,7 +184,7 @@ func (w *orderWitness) work() {
 		r.Error, r.Dead, r.RollBack, r.Technical = work, true, true, work == "bug"
 		o.decided = o.decided || !r.Technical
 	}
-	if w.apply(returnJobs("q", r)).GetReturn().Messages[0].State == dead && r.Technical && o.isUnsettled() {
+	if w.apply(returnJobs("q", r)).GetReturn().Messages[0].State == jobstate.Dead && r.Technical && o.isUnsettled() {
 		w.reached["held order"]++
 	}
 }
@@ -220,11 +223,11 @@ func (w *orderWitness) operate() {
 	case "signal":
 		w.applyAs(witnessAdmin, signalJob("q", &fsmpb.Receipt{Key: "k"}, fmt.Sprint(w.now), ""))
 	case "retry":
-		if o.job.State == dead && o.isUnsettled() {
+		if o.job.State == jobstate.Dead && o.isUnsettled() {
 			w.apply(returnJobs("q", &fsmpb.MessageReturn{Receipt: &fsmpb.Receipt{Number: o.number}}))
 		}
 	case "cancel":
-		w.apply(cancelWith("q", o.number, &fsmpb.Cancel{Force: o.job.State == dead}))
+		w.apply(cancelWith("q", o.number, &fsmpb.Cancel{Force: o.job.State == jobstate.Dead}))
 	case "purge":
 		w.apply(purgeQueue("refunds"))
 	}
@@ -240,7 +243,7 @@ func (w *orderWitness) stop(o *witnessedOrder) {
 		return
 	}
 	o.decided, o.stoppedInTime = true, o.stoppedInTime || beforeCommit
-	if beforeCommit && o.job.Rollback.GetState() == sagaCommitting {
+	if beforeCommit && o.job.Rollback.GetState() == jobstate.SagaCommitting {
 		w.reached["withdrawn commit"]++
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
@@ -140,39 +142,39 @@ func (m *model) wantGroups(t *rapid.T, f *FSM) {
 	defer r.Close()
 	for name, want := range m.queues {
 		q := f.state.queues[name]
-		groups := []*fsmpb.Group{q.rec.Plain}
-		lower, upper := store.Groups(q.rec.Id)
+		groups := []*fsmpb.Group{q.Rec.Plain}
+		lower, upper := store.Groups(q.Rec.Id)
 		r.Scan(lower, upper, func(_, value []byte) bool {
 			groups = append(groups, decoded(t, value, &fsmpb.Group{}))
 			return true
 		})
 		var lines []string
 		var turns []store.Turn
-		grouped, first := uint64(0), make([]uint32, len(q.rec.Turns))
+		grouped, first := uint64(0), make([]uint32, len(q.Rec.Turns))
 		for _, rec := range groups {
 			if rec.Ready+rec.Held > 0 {
 				lines = append(lines, fmt.Sprintf("%q: %d ready, %d held, served %d", rec.Name, rec.Ready, rec.Held, rec.Turn))
 			}
-			g := &group{rec: rec, hash: hashOfGroup(rec.Name)}
-			if g.hash == 0 {
+			g := &jobstate.Group{Rec: rec, Hash: jobstate.HashOfGroup(rec.Name)}
+			if g.Hash == 0 {
 				continue
 			}
 			wantFirst(t, f, r, q, g)
-			if turn, can := q.turnOf(g); can {
+			if turn, can := q.TurnOf(g); can {
 				turns = append(turns, turn)
 				grouped += rec.Ready
-				first[turn.Priority+MaxPriority]++
+				first[turn.Priority+limits.MaxPriority]++
 			}
 		}
 		slices.Sort(lines)
 		if got, want := fmt.Sprint(lines), fmt.Sprint(want.groupLines()); got != want {
 			t.Fatalf("queue %s has the groups\n%s\nand the model has\n%s", name, got, want)
 		}
-		if q.rec.Grouped != grouped || fmt.Sprint(q.rec.Turns) != fmt.Sprint(first) {
-			t.Fatalf("queue %s counts %d ready messages of groups and the groups %v; a recount finds %d and %v", name, q.rec.Grouped, q.rec.Turns, grouped, first)
+		if q.Rec.Grouped != grouped || fmt.Sprint(q.Rec.Turns) != fmt.Sprint(first) {
+			t.Fatalf("queue %s counts %d ready messages of groups and the groups %v; a recount finds %d and %v", name, q.Rec.Grouped, q.Rec.Turns, grouped, first)
 		}
 		slices.SortFunc(turns, func(a, b store.Turn) int { return slices.Compare(store.TurnKey(0, a), store.TurnKey(0, b)) })
-		lower, upper = store.Turns(q.rec.Id)
+		lower, upper = store.Turns(q.Rec.Id)
 		r.Scan(lower, upper, func(key, _ []byte) bool {
 			if len(turns) == 0 || store.ParseTurn(key) != turns[0] {
 				t.Fatalf("queue %s lists the group %+v, expected the first of %+v", name, store.ParseTurn(key), turns)
@@ -187,17 +189,17 @@ func (m *model) wantGroups(t *rapid.T, f *FSM) {
 }
 
 // wantFirst checks that the record of a group has its first ready messages.
-func wantFirst(t *rapid.T, f *FSM, r *store.Reader, q *queue, g *group) {
-	if n := len(g.rec.First); n > f.state.budget.firstOfGroup || (n == 0) != (g.rec.Ready == 0) {
-		t.Fatalf("group %q has %d ready messages and lists %d", g.rec.Name, g.rec.Ready, n)
+func wantFirst(t *rapid.T, f *FSM, r *store.Reader, q *queue, g *jobstate.Group) {
+	if n := len(g.Rec.First); n > f.state.budget.firstOfGroup || (n == 0) != (g.Rec.Ready == 0) {
+		t.Fatalf("group %q has %d ready messages and lists %d", g.Rec.Name, g.Rec.Ready, n)
 	}
 	i := 0
-	lower, upper := store.ReadyAfter(q.rec.Id, g.hash, maxRank, 0)
+	lower, upper := store.ReadyAfter(q.Rec.Id, g.Hash, jobstate.MaxRank, 0)
 	r.Scan(lower, upper, func(key, value []byte) bool {
-		if item := f.state.readyMessage(key, value); g.at(i) != item {
-			t.Fatalf("group %q has %+v as message %d, and lists %+v", g.rec.Name, item, i, g.at(i))
+		if item := f.state.readyMessage(key, value); g.At(i) != item {
+			t.Fatalf("group %q has %+v as message %d, and lists %+v", g.Rec.Name, item, i, g.At(i))
 		}
 		i++
-		return i < len(g.rec.First)
+		return i < len(g.Rec.First)
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
@@ -68,18 +69,18 @@ func (q *modelQueue) outputLines() (lines []string) {
 	return lines
 }
 
-func (s *stored) addOutput(queue uint64, m message) {
+func (s *stored) addOutput(queue uint64, m jobstate.Message) {
 	read := func(page uint64) *fsmpb.OutputPage {
-		value, _ := s.r.Get(store.LiveOutputKey(queue, m.number, page))
+		value, _ := s.r.Get(store.LiveOutputKey(queue, m.Number, page))
 		return decoded(s.t, value, &fsmpb.OutputPage{})
 	}
 	all := &fsmpb.OutputPage{}
-	for _, page := range outputPages(read(outputHead)) {
+	for _, page := range jobstate.OutputPages(read(jobstate.OutputHead)) {
 		for _, c := range read(page).Chunks {
-			all.Chunks = appendChunk(all.Chunks, c)
+			all.Chunks = jobstate.AppendChunk(all.Chunks, c)
 		}
 	}
-	s.note(outputOfJob, queue, m.number, m.live.end, encode(all))
+	s.note(outputOfJob, queue, m.Number, m.Live.End, encode(all))
 }
 
 // addOutput gives output to some writes of a command.

@@ -37,7 +37,7 @@ func (m *model) cleanUp() {
 	}
 	for _, d := range timers {
 		for l := m.list(d.Owner); d.Kind == store.DueResult && l.member == "" && l.dueMS <= m.now && left > 0; left-- {
-			if len(slices.Concat(l.records...)) < m.budget.callerKeys+m.budget.recordKeys {
+			if len(slices.Concat(l.records...)) < m.budget.CallerKeys+m.budget.RecordKeys {
 				break
 			}
 			d.At = l.dueMS

@@ -9,12 +9,15 @@ import (
 	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
 
+	"github.com/fastqueue/fastqueue/fsm/access"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
+	"github.com/fastqueue/fastqueue/fsm/query"
 )
 
 var placeOrder = []string{"dead", "leased", "delayed", "ready"}
 
-// hasState reports whether a message has the state of a filter. Without one, finished jobs do not match. Notes never do.
+// query.HasState reports whether a message has the state of a filter. Without one, finished jobs do not match. Notes never do.
 func (x *modelMessage) hasState(f *fsmpb.MessageFilter) bool {
 	if f.State == nil {
 		return slices.Contains(placeOrder, x.place)
@@ -32,7 +35,7 @@ func (q *modelQueue) peek(f *fsmpb.MessageFilter, set uint64) (numbers []uint64)
 		place := cmp.Compare(slices.Index(placeOrder, a.place), slices.Index(placeOrder, b.place))
 		inPlace := cmp.Or(cmp.Compare(a.atMS, b.atMS), cmp.Compare(a.number, b.number))
 		if a.place == "ready" {
-			inPlace = cmp.Or(cmp.Compare(hashOfGroup(a.group), hashOfGroup(b.group)), cmp.Compare(b.rank(), a.rank()), cmp.Compare(a.inLine(), b.inLine()))
+			inPlace = cmp.Or(cmp.Compare(jobstate.HashOfGroup(a.group), jobstate.HashOfGroup(b.group)), cmp.Compare(b.rank(), a.rank()), cmp.Compare(a.inLine(), b.inLine()))
 		}
 		if a.place == "dead" {
 			inPlace = -inPlace
@@ -80,7 +83,7 @@ func (q *modelQueue) wantOldest(t *rapid.T, f *FSM, name string) {
 	}
 	v := f.View()
 	defer v.Close()
-	if got := v.Queue(name).OldestMs; !slices.Contains(times, got) || len(times) <= oldestSample && got != slices.Min(times) {
+	if got := v.Queue(name).OldestMs; !slices.Contains(times, got) || len(times) <= query.OldestSample && got != slices.Min(times) {
 		t.Fatalf("the oldest message of %s was first ready at %d, the model has %d", name, got, times)
 	}
 }
@@ -123,7 +126,7 @@ func (m *model) wantPeek(t *rapid.T, f *FSM) {
 	peek := &fsmpb.PeekMessages{Queue: name, Filter: filter, Limit: uint32(one(t, "limit", []int{1, 3, 1_000}))}
 	for more := true; more; {
 		v := f.View()
-		page := v.peek(&caller{can: []*fsmpb.Right{{Verb: fsmpb.Verb_RECEIVE, Pattern: name}}}, peek).GetPeek()
+		page := v.Peek(&access.Caller{Can: []*fsmpb.Right{{Verb: fsmpb.Verb_RECEIVE, Pattern: name}}}, peek).GetPeek()
 		v.Close()
 		for _, p := range page.GetMessages() {
 			got = append(got, p.Number)

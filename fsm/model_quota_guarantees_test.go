@@ -7,6 +7,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 func TestWorkersDrainATeamAtItsQuota(t *testing.T) {
@@ -61,7 +62,7 @@ func (w *drainWitness) flood(most int64) {
 	}
 	err := only(sent.Exceptions).GetError()
 	over := int64(err.GetCount()) - most
-	if err.GetQuota() != "ads." || over < 0 || sent.Stored > 0 && over >= JobOverhead+256 {
+	if err.GetQuota() != "ads." || over < 0 || sent.Stored > 0 && over >= limits.JobOverhead+256 {
 		w.t.Fatalf("with max_bytes %d, a flood has the result {%v}", most, sent)
 	}
 }
@@ -133,7 +134,7 @@ func workflowBacklogRound(t *rapid.T) {
 	w := newWitness(t, nil)
 	w.create("ads.flows", &fsmpb.QueueSettings{Workflow: uint32(draw(t, "workflow", 0, 1))})
 	w.create("ads.parts", &fsmpb.QueueSettings{})
-	w.apply(limitBytes("ads.", jobs*JobOverhead))
+	w.apply(limitBytes("ads.", jobs*limits.JobOverhead))
 	for range jobs {
 		w.apply(sendAll("ads.flows", &fsmpb.NewMessage{Group: one(t, "group", []string{"", "g1", "g2"})}))
 	}

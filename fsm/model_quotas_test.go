@@ -8,7 +8,9 @@ import (
 	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
@@ -74,7 +76,7 @@ func (m *model) deleteQuota(by *modelCaller, prefix string) *fsmpb.Result {
 	}
 	t := m.quotas[prefix]
 	if t == nil {
-		return coded(CodeQuotaNotFound)
+		return coded(errcode.QuotaNotFound)
 	}
 	m.endStalls(t)
 	m.planTrim(t, 0)
@@ -82,7 +84,7 @@ func (m *model) deleteQuota(by *modelCaller, prefix string) *fsmpb.Result {
 	return &fsmpb.Result{}
 }
 
-// isAt reports whether the open jobs under the quota of a queue have a multiple of max_bytes.
+// IsAt reports whether the open jobs under the quota of a queue have a multiple of max_bytes.
 func (m *model) isAt(q *modelQueue, times int64) bool {
 	t := m.quotaOf(q)
 	return t.GetMaxBytes() > 0 && m.usageOf(t).OpenBytes >= times*t.MaxBytes
@@ -131,7 +133,7 @@ func (m *model) growthCheck(q *modelQueue, ending *modelMessage, passes func(*mo
 	var freed int64
 	isRestricted := ending != nil && ending.borrowed && m.isAt(q, 3)
 	if isRestricted {
-		freed = JobOverhead + int64(len(ending.content))
+		freed = limits.JobOverhead + int64(len(ending.content))
 	} else if ending != nil {
 		freed = ending.bytes()
 	}
@@ -208,7 +210,7 @@ func (m *model) resumesFirst(q *modelQueue) bool {
 	return q.hasRate() || m.reached[q]
 }
 
-// mayHold reports whether a queue can hold back new jobs after a wait has begun.
+// MayHold reports whether a queue can hold back new jobs after a wait has begun.
 func (m *model) mayHold(q *modelQueue, from uint64) bool {
 	t := m.quotaOf(q)
 	if t.GetMaxBytes() == 0 {
@@ -316,7 +318,7 @@ func (m *model) wantQuotas(t *rapid.T, f *FSM) {
 	}
 	var finished int64
 	for name, q := range m.queues {
-		rec := f.state.queues[name].rec
+		rec := f.state.queues[name].Rec
 		got := [...]int64{rec.OpenBytes, rec.FinishedBytes, rec.StalledAbove}
 		if want := [...]int64{m.openBytes(q), m.finishedBytes(q), q.stalledAbove}; got != want {
 			t.Fatalf("the open, finished and stalling bytes of %s are %d, in the model %d", name, got, want)
@@ -330,6 +332,6 @@ func (m *model) wantQuotas(t *rapid.T, f *FSM) {
 		finished += rec.FinishedBytes
 	}
 	if !want.Counting && (f.CanTrim(finished) || !f.CanTrim(finished-1)) {
-		t.Fatalf("%d bytes of finished jobs are published, the model has %d", f.shared.finishedBytes.Load(), finished)
+		t.Fatalf("%d bytes of finished jobs are published, the model has %d", f.published.FinishedBytes.Load(), finished)
 	}
 }

@@ -5,7 +5,10 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // These tests compare a replica with the model in cases that random commands reach about once in a million entries.
@@ -15,8 +18,8 @@ func compareScript(t *testing.T, script func(t *rapid.T, c *comparison, say func
 	fewerChecks(t, 1)
 	rapid.Check(t, func(t *rapid.T) {
 		b := drawBudgets(t)
-		b.moved, b.copiesBytes, b.receiveBytes = 1, MaxCopiesBytes, MaxReceiveBytes
-		b.steps, b.signalsBytes, b.indexedKeys = MaxSteps, MaxSignalsBytes, MaxIndexedKeys
+		b.moved, b.copiesBytes, b.receiveBytes = 1, limits.MaxCopiesBytes, limits.MaxReceiveBytes
+		b.steps, b.signalsBytes, b.IndexedKeys = limits.MaxSteps, limits.MaxSignalsBytes, limits.MaxIndexedKeys
 		c := newComparisonAt(t, 1, b, MaxLevel)
 		script(t, c, func(command *fsmpb.Command) *fsmpb.Result {
 			command.Principal = c.speaker.users[0]
@@ -76,7 +79,7 @@ func TestMovedJobSendsItsKeyBackWithOnce(t *testing.T) {
 
 		finish := deleteReceived("new", say(receive("new", 1)))
 		finish.GetDeleteMessage().Send = []*fsmpb.QueuedMessage{{Queue: "old", Message: messageWithKey("k", sendOnce)}}
-		if result := say(finish); result.Error.GetCode() != CodeQueueFull {
+		if result := say(finish); result.Error.GetCode() != errcode.QueueFull {
 			t.Fatalf("with a full queue, the result is %v", result)
 		}
 		say(deleteReceived("old", say(receive("old", 1))))
@@ -125,7 +128,7 @@ func TestSuccessorWaitsToReplaceItsSibling(t *testing.T) {
 func TestStopWithoutAJobIsNotAudited(t *testing.T) {
 	compareScript(t, func(t *rapid.T, _ *comparison, say func(*fsmpb.Command) *fsmpb.Result) {
 		say(createQueue("q"))
-		if result := say(stopByID("q", 0)); result.Error.GetCode() != CodeInvalid {
+		if result := say(stopByID("q", 0)); result.Error.GetCode() != errcode.Invalid {
 			t.Fatalf("the result is %v", result)
 		}
 	})
@@ -134,7 +137,7 @@ func TestStopWithoutAJobIsNotAudited(t *testing.T) {
 // A return that is invalid does not take back the attempt of a pushed FIFO job whose lease has expired.
 func TestInvalidReturnAfterExpiredLease(t *testing.T) {
 	compareScript(t, func(t *rapid.T, c *comparison, say func(*fsmpb.Command) *fsmpb.Result) {
-		create, job, push := createQueue("q"), sendWithKey("q", "k", byWindow), receive("q", 1)
+		create, job, push := createQueue("q"), sendWithKey("q", "k", jobstate.ByWindow), receive("q", 1)
 		create.GetCreateQueue().Settings.Fifo, job.GetSendMessage().Messages[0].Group = 1, "g"
 		push.GetReceiveMessage().Pushed, push.GetReceiveMessage().VisibilityTimeoutS = true, new(uint32(1))
 		say(create)

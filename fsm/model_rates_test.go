@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
 )
 
 // modelDeliveries has the time from which each delivery counts for a rate with a period, oldest first.
@@ -141,15 +142,15 @@ func (m *model) lookAtGroup(q *modelQueue, group string) {
 // groupRatesDue looks at the groups of one turn. Each counts as four timers. After a change of the settings, it looks at all.
 func (m *model) groupRatesDue(q *modelQueue) (work int, more bool) {
 	m.unplan(q, "group rates")
-	byHash := func(a, b string) int { return cmp.Compare(hashOfGroup(a), hashOfGroup(b)) }
+	byHash := func(a, b string) int { return cmp.Compare(jobstate.HashOfGroup(a), jobstate.HashOfGroup(b)) }
 	if from := q.reviewFrom; from != 0 {
 		q.reviewFrom = 0
 		for _, group := range slices.SortedFunc(maps.Keys(q.groupRates), byHash) {
-			if hashOfGroup(group) < from {
+			if jobstate.HashOfGroup(group) < from {
 				continue
 			}
 			if work > 0 && work+4 > m.budget.duePerTurn {
-				q.reviewFrom = hashOfGroup(group)
+				q.reviewFrom = jobstate.HashOfGroup(group)
 				break
 			}
 			m.lookAtGroup(q, group)
@@ -186,7 +187,7 @@ const (
 func (q *modelQueue) rateLines() []string {
 	lines := []string{fmt.Sprintf(ratesOfQueue, q.id, q.inPeriod, q.reviewFrom, q.pause.GetUntilMs())}
 	for group, r := range q.groupRates {
-		lines = append(lines, fmt.Sprintf(rateOfGroup, q.id, hashOfGroup(group), r.deliveries, r.limited, r.dueMS, r.pause.GetJob()))
+		lines = append(lines, fmt.Sprintf(rateOfGroup, q.id, jobstate.HashOfGroup(group), r.deliveries, r.limited, r.dueMS, r.pause.GetJob()))
 	}
 	return lines
 }

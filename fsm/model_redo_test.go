@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -42,7 +43,7 @@ func (x *modelMessage) canRedo() (names []string) {
 
 func (m *model) cannotRedo(x *modelMessage, r *fsmpb.MessageReturn) (code string) {
 	if len(r.Redo) > 0 && (!x.hasDied() || x.place == "leased" || x.wait != nil) {
-		return CodeNotDead
+		return errcode.NotDead
 	}
 	for _, name := range r.Redo {
 		e, meansParent := x.lastNamed(name), x.parent != nil && x.parent.call == name
@@ -78,7 +79,7 @@ func (m *model) cannotRetryChild(x *modelMessage, r *fsmpb.MessageReturn, moves 
 		m.note("a failed clean-up is retried after the end of its parent", true)
 		return ""
 	}
-	return CodeHasParent
+	return errcode.HasParent
 }
 
 // retry voids what a job that has died repeats in the queue to, or else warns of its failures.
@@ -121,7 +122,7 @@ func (m *model) retry(q, to *modelQueue, x *modelMessage, r *fsmpb.MessageReturn
 	for _, e := range x.entries {
 		ofNextHandler := x.source == "" || (e.SavedIn == m.nameOf(q)) == (to == q)
 		if repeatsNothing && isSetback(e) && ofNextHandler {
-			m.warn(WarnFailureStays, e.Name)
+			m.warn(errcode.WarnFailureStays, e.Name)
 		}
 	}
 }

@@ -6,7 +6,11 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/codec"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
 )
 
 const wrongState = "wrong_state"
@@ -16,19 +20,19 @@ func (m *model) edited(by *modelCaller, to *modelQueue, x *modelMessage, r *fsmp
 	if r.Body == nil {
 		return x.content, ""
 	}
-	decoded, limit := contentOf(x.content), int(to.settings.MaxMessageBytes)
+	decoded, limit := codec.ContentOf(x.content), int(to.settings.MaxMessageBytes)
 	decoded.Body = *r.Body
 	content = encode(decoded)
 	switch {
 	case x.place == "leased", x.wait != nil, x.waitsFor != 0, x.awaitsKey():
 		return nil, wrongState
 	case m.lacksSource(by, fsmpb.Verb_MANAGE, x) != nil:
-		return nil, CodeForbidden
+		return nil, errcode.Forbidden
 	case limit > 0 && ContentBytes(decoded) > limit:
-		return nil, CodeMessageTooLong
+		return nil, errcode.MessageTooLong
 	case len(content) > len(x.content) && m.quotaRejects(by, to, &fsmpb.NewMessage{Content: content}, nil):
 		m.note("a quota rejects an edit", true)
-		return nil, CodeQueueFull
+		return nil, errcode.QueueFull
 	}
 	m.note("a job with steps is edited", x.hasSteps())
 	return content, ""
@@ -43,14 +47,14 @@ func (m *model) rerun(by *modelCaller, q *modelQueue, id *fsmpb.Receipt) *fsmpb.
 	lastIn, last := m.lastRerun(q, x)
 	isRerun := last != nil && (last.isOpen() || last.place == "done")
 	switch {
-	case by == nil || !isID(id):
-		return fails(CodeInvalid)
+	case by == nil || !jobid.IsID(id):
+		return fails(errcode.Invalid)
 	case q.find(id.Number) != nil:
 		return fails(wrongState)
 	case x == nil || !x.isFinished():
-		return fails(CodeMessageNotFound)
+		return fails(errcode.MessageNotFound)
 	case m.unmetCondition(x, id.Version, false) != "":
-		return fails(CodeJobChanged)
+		return fails(errcode.JobChanged)
 	case isRerun, x.lostInput || x.hasSends():
 		m.note("a second rerun is refused", isRerun)
 		return fails(wrongState)
@@ -79,11 +83,11 @@ func (m *model) rerun(by *modelCaller, q *modelQueue, id *fsmpb.Receipt) *fsmpb.
 		isUndone := func(o *modelMessage) bool { return o.isOpen() && o.reserves == modelReservation{q.id, text} }
 		if m.openWith(q, text, nil) != nil || named.Number > x.number || slices.ContainsFunc(m.jobs(), isUndone) {
 			m.note("a key prevents a rerun", true)
-			return fails(CodeKeyTaken)
+			return fails(errcode.KeyTaken)
 		}
 	}
 	if m.quotaRejects(by, q, n, nil) || uint64(len(q.messages)) >= q.settings.MaxLength {
-		return fails(CodeQueueFull)
+		return fails(errcode.QueueFull)
 	}
 	m.note("a job with a key is rerun", x.key != "")
 	x.deliveries++
@@ -146,7 +150,7 @@ func (c *comparison) repairJobs(t *rapid.T) {
 func (c *comparison) repairRarely(t *rapid.T, queue string, x *modelMessage) bool {
 	id := &fsmpb.Receipt{Number: x.number}
 	switch {
-	case contentOf(x.content).Compensates != nil:
+	case codec.ContentOf(x.content).Compensates != nil:
 		c.runTask(t, &fsmpb.CreateTask{Queue: queue, Filter: &fsmpb.MessageFilter{}}, nil)
 	case x.source != "":
 		c.say(t, updateQueue(&fsmpb.UpdateQueue{Name: queue, KeepFinishedS: new(uint32(60))}))
@@ -154,7 +158,7 @@ func (c *comparison) repairRarely(t *rapid.T, queue string, x *modelMessage) boo
 		c.say(t, returnJobs(queue, &fsmpb.MessageReturn{Receipt: id, Rerun: true}))
 		c.say(t, returnJobs(queue, &fsmpb.MessageReturn{Receipt: id, Rerun: true}))
 		if rarely(t, "too late", 3) {
-			all := &fsmpb.CreateTask{Queue: queue, Filter: &fsmpb.MessageFilter{State: cancelled.Enum()}, Return: &fsmpb.MessageReturn{Rerun: true}}
+			all := &fsmpb.CreateTask{Queue: queue, Filter: &fsmpb.MessageFilter{State: jobstate.Cancelled.Enum()}, Return: &fsmpb.MessageReturn{Rerun: true}}
 			c.runTask(t, all, purgeQueue(queue))
 		}
 	default:

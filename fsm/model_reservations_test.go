@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
@@ -84,7 +85,7 @@ func (m *model) whyKeyIsInUse(q *modelQueue, text string) string {
 	for _, in := range q.reserving {
 		for _, o := range slices.Backward(in.messages) {
 			if m.hasQueue(in.id) && o.countsAsOpen() && o.reserves == (modelReservation{q.id, text}) && o.hasDied() {
-				return fmt.Sprintf(deadCompensationText, MessageID(o.number), m.nameOf(in))
+				return fmt.Sprintf(deadCompensationText, jobid.Format(o.number), m.nameOf(in))
 			}
 		}
 	}

@@ -8,7 +8,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
@@ -34,8 +36,8 @@ type modelResult struct {
 }
 
 func (m *model) registerSession(c *fsmpb.RegisterSession) *fsmpb.Result {
-	if !m.member[c.Member] || c.Index >= MaxSessionsPerMember {
-		return coded(CodeNoSession)
+	if !m.member[c.Member] || c.Index >= limits.MaxSessionsPerMember {
+		return coded(errcode.NoSession)
 	}
 	mine := func(l *modelList) bool { return l.member == c.Member && l.index == c.Index }
 	i := slices.IndexFunc(m.lists, mine)
@@ -77,7 +79,7 @@ func (m *model) once(c *fsmpb.Command) *fsmpb.Result {
 	}
 	l := m.list(c.Session.Epoch)
 	if l == nil || l.member == "" {
-		return coded(CodeNoSession)
+		return coded(errcode.NoSession)
 	}
 	if c.Session.LowestOpen > l.floor {
 		l.floor = c.Session.LowestOpen
@@ -91,7 +93,7 @@ func (m *model) once(c *fsmpb.Command) *fsmpb.Result {
 		}
 	}
 	if c.Session.Number < l.floor {
-		return coded(CodeStale)
+		return coded(errcode.Stale)
 	}
 	result := m.command(c)
 	if r := result.GetReceive(); r != nil && len(r.Deliveries)+len(r.DeleteErrors) == 0 {
@@ -123,7 +125,7 @@ func (m *model) endOfEntry() {
 		if len(l.fresh) > 0 {
 			m.storeResults(l, l.fresh)
 			l.fresh = nil
-			for len(l.records) > 1 && len(slices.Concat(l.records...)) > m.budget.sessionResults {
+			for len(l.records) > 1 && len(slices.Concat(l.records...)) > m.budget.SessionResults {
 				l.floor, l.records = max(l.floor, highest(l.records[0])+1), l.records[1:]
 			}
 		}
@@ -148,13 +150,13 @@ func (m *model) expect(l *modelList) {
 // endOfOldest returns when the oldest record expires. A caller with too many keys keeps it for two minutes instead of ten.
 func (m *model) endOfOldest(l *modelList) int64 {
 	born := l.records[0][0].bornMS
-	if l.member != "" || len(slices.Concat(l.records...)) < m.budget.callerKeys+m.budget.recordKeys {
+	if l.member != "" || len(slices.Concat(l.records...)) < m.budget.CallerKeys+m.budget.RecordKeys {
 		return born + 600_000
 	}
 	return min(born+600_000, max(m.now, born+120_100-born%100))
 }
 
-// resultDue deletes the oldest record if it has expired. A newer record may have taken its place.
+// ResultDue deletes the oldest record if it has expired. A newer record may have taken its place.
 func (m *model) resultDue(d store.Due) {
 	l := m.list(d.Owner)
 	if l == nil || l.dueMS != d.At {
@@ -184,7 +186,7 @@ func (m *model) onceForKey(by uint64, q *modelQueue, k *fsmpb.IdempotencyKey, ap
 	}
 	if r := m.storedFor(by, q, k); r != nil {
 		if !bytes.Equal(r.hash, k.RequestHash) {
-			return coded(CodeKeyReused)
+			return coded(errcode.KeyReused)
 		}
 		return again(r.result, fsmpb.Replayed_BY_IDEMPOTENCY_KEY)
 	}
@@ -206,7 +208,7 @@ func (m *model) storedFor(by uint64, q *modelQueue, k *fsmpb.IdempotencyKey) *mo
 	return nil
 }
 
-// storeKey stores the result of an idempotency key or an attempt ID. The keys of a caller in one entry share a record and
+// StoreKey stores the result of an idempotency key or an attempt ID. The keys of a caller in one entry share a record and
 // so a timer, unless the index is full.
 func (m *model) storeKey(by uint64, r modelResult) {
 	if m.list(by) == nil {
@@ -216,13 +218,13 @@ func (m *model) storeKey(by uint64, r modelResult) {
 	for _, other := range m.lists {
 		indexed += len(slices.DeleteFunc(slices.Concat(other.records...), func(r modelResult) bool { return !r.indexed }))
 	}
-	r.indexed = r.hash != nil && indexed < m.budget.indexedKeys
-	if r.indexed && l.shared > 0 && len(l.records[l.shared-1]) < m.budget.recordKeys {
+	r.indexed = r.hash != nil && indexed < m.budget.IndexedKeys
+	if r.indexed && l.shared > 0 && len(l.records[l.shared-1]) < m.budget.RecordKeys {
 		l.records[l.shared-1] = append(l.records[l.shared-1], r)
-	} else if m.storeResults(l, []modelResult{r}); r.indexed && m.budget.recordBytes > 1 {
+	} else if m.storeResults(l, []modelResult{r}); r.indexed && m.budget.RecordBytes > 1 {
 		l.shared = len(l.records)
 	}
-	if len(slices.Concat(l.records...)) == m.budget.callerKeys+m.budget.recordKeys {
+	if len(slices.Concat(l.records...)) == m.budget.CallerKeys+m.budget.RecordKeys {
 		m.expect(l)
 	}
 }

@@ -7,13 +7,17 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/codec"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // returnAll returns messages for a client. A node without a principal names no queue.
 func (m *model) returnAll(p *fsmpb.Principal, c *fsmpb.ReturnMessage) *fsmpb.Result {
 	if p != nil && m.queues[c.Queue] == nil {
-		return coded(CodeQueueNotFound)
+		return coded(errcode.QueueNotFound)
 	}
 	result := &fsmpb.ReturnResult{}
 	for _, r := range c.Returns {
@@ -21,14 +25,14 @@ func (m *model) returnAll(p *fsmpb.Principal, c *fsmpb.ReturnMessage) *fsmpb.Res
 			r = proto.CloneOf(r)
 			r.NotBegun = true
 		}
-		returned := &fsmpb.ReturnedMessage{Error: &fsmpb.Error{Code: CodeMessageNotFound}}
+		returned := &fsmpb.ReturnedMessage{Error: &fsmpb.Error{Code: errcode.MessageNotFound}}
 		for name, q := range m.queues {
 			if p == nil && q.id == r.Receipt.GetQueue() || p != nil && name == c.Queue {
 				m.writeOutput(q, r.Receipt, r.Output)
 				x, isPlain := q.find(r.Receipt.GetNumber()), r.Error == "" && r.GetDelayS() == 0 && !r.Dead && r.Queue == "" && r.Wait == nil
 				isPlain = isPlain && r.Restart == nil && !r.Stopped && r.Pause == nil && r.Body == nil
 				isPlain = isPlain && !r.Rerun && len(r.Redo) == 0 && (r.Claim == nil || p != nil) // the others are invalid
-				if _, code := m.received(q, r.Receipt); code == CodeMessageNotLeased && isPlain && (p == nil || x.unconfirmed) {
+				if _, code := m.received(q, r.Receipt); code == errcode.MessageNotLeased && isPlain && (p == nil || x.unconfirmed) {
 					m.endAttempt(q, x, r, true) // it has expired on its way
 					if x.place == "cancelled" { // the job had a stop, and the return still succeeds
 						returned = &fsmpb.ReturnedMessage{State: x.state()}
@@ -88,7 +92,7 @@ func (m *model) returnOne(by *modelCaller, q *modelQueue, r *fsmpb.MessageReturn
 	switch other := m.queues[r.Queue]; {
 	case (byID || by == nil) && (r.Stopped || r.Restart != nil || r.Claim != nil), r.Body != nil && (!byID || by == nil || r.Dead),
 		byID && (r.Wait != nil || r.Pause != nil), len(r.Redo) > 0 && (!byID || r.Dead):
-		code = CodeInvalid
+		code = errcode.Invalid
 	case read > 0 && m.moved > 0 && m.moved+read > m.budget.movedBytes:
 		code = "busy"
 	case x == nil && byID && other != nil && r.Body == nil: // a retry of a move
@@ -116,11 +120,11 @@ func (m *model) returnOne(by *modelCaller, q *modelQueue, r *fsmpb.MessageReturn
 	case by != nil && m.bringsSteps(q, x, r.Queue) && by.lacks(fsmpb.Verb_RECEIVE, r.Queue) != nil:
 		return &fsmpb.ReturnedMessage{Error: by.lacks(fsmpb.Verb_RECEIVE, r.Queue).Error}
 	case x.needsForce && !r.Force:
-		code = CodeCompensationsHeld
+		code = errcode.CompensationsHeld
 	case m.redoesSource(q, x, r) && m.lacksSource(by, fsmpb.Verb_MANAGE, x) != nil:
 		return &fsmpb.ReturnedMessage{Error: m.lacksSource(by, fsmpb.Verb_MANAGE, x).Error}
 	case byID:
-		if to, code = m.returnByID(by, q, x, r); code == CodeForbidden {
+		if to, code = m.returnByID(by, q, x, r); code == errcode.Forbidden {
 			return &fsmpb.ReturnedMessage{Error: m.lacksSource(by, fsmpb.Verb_MANAGE, x).Error}
 		}
 	default:
@@ -137,7 +141,7 @@ func (m *model) returnOne(by *modelCaller, q *modelQueue, r *fsmpb.MessageReturn
 	if code != "" {
 		return &fsmpb.ReturnedMessage{Error: &fsmpb.Error{Code: code}}
 	}
-	m.advise(q.hidesSteps && x.began && x.source == m.nameOf(q), WarnStepsHidden, m.nameOf(to))
+	m.advise(q.hidesSteps && x.began && x.source == m.nameOf(q), errcode.WarnStepsHidden, m.nameOf(to))
 	if isRunning {
 		m.pauseBy(q, x, r.Pause)
 	}
@@ -194,7 +198,7 @@ func (m *model) endAttempt(q *modelQueue, x *modelMessage, r *fsmpb.MessageRetur
 		return nil, code
 	}
 	if !died && !x.began && to.settings.RetentionS > 0 && r.GetDelayS() >= to.settings.RetentionS {
-		return nil, CodeInvalid
+		return nil, errcode.Invalid
 	}
 	x.borrowed = x.borrowed || m.quotaOf(to) != m.quotaOf(q) && m.isAt(to, 1)
 	passes := len(m.passed) > 0
@@ -235,7 +239,7 @@ func (m *model) applyReturn(q, to *modelQueue, x *modelMessage, r *fsmpb.Message
 	x.output = ""
 	switch {
 	case getsNoRetry && m.mustCleanUpItself(x):
-		m.kill(q, x, shorten(givenUpError+r.Error, MaxErrorBytes))
+		m.kill(q, x, codec.Shorten(givenUpError+r.Error, limits.MaxErrorBytes))
 		return
 	case x.isReplaced(), getsNoRetry:
 		x.recordFailure(m.now, r.Error)
@@ -254,7 +258,7 @@ func (m *model) applyReturn(q, to *modelQueue, x *modelMessage, r *fsmpb.Message
 		seconds := math.Min(float64(q.settings.RetryDelayS)*math.Pow(2, float64(x.attempts-1)), float64(q.settings.MaxRetryDelayS))
 		m.note("a retry delay doubles", !died && seconds > float64(q.settings.RetryDelayS))
 		wait = int64(seconds * 1000)
-		wait += int64(hashOfAttempt(x.number, x.attempts) % uint64(wait/4+1))
+		wait += int64(jobstate.HashOfAttempt(x.number, x.attempts) % uint64(wait/4+1))
 	}
 	if died {
 		m.notify(q, x, r.Error)
@@ -277,7 +281,7 @@ func (m *model) applyReturn(q, to *modelQueue, x *modelMessage, r *fsmpb.Message
 // explained adds to an error that an edit may have caused it.
 func (x *modelMessage) explained(reason string) string {
 	if detail, ok := strings.CutPrefix(reason, "code_changed:"); ok && x.misfits {
-		return "code_changed: " + editAsCause + detail
+		return "code_changed: " + jobstate.EditAsCause + detail
 	}
 	return reason
 }

@@ -6,7 +6,11 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/fastqueue/fastqueue/fsm/access"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/query"
+	"github.com/fastqueue/fastqueue/fsm/rights"
 )
 
 // modelCaller is a user or an API key.
@@ -38,7 +42,7 @@ func (c *modelCaller) lacksByName(verb fsmpb.Verb, queue string) *fsmpb.Result {
 			return nil
 		}
 	}
-	return &fsmpb.Result{Error: &fsmpb.Error{Code: CodeForbidden, Missing: &fsmpb.Right{Verb: verb, Pattern: queue}}}
+	return &fsmpb.Result{Error: &fsmpb.Error{Code: errcode.Forbidden, Missing: &fsmpb.Right{Verb: verb, Pattern: queue}}}
 }
 
 // needs returns the right on its queue that a command needs, and the queues that it puts messages into.
@@ -89,7 +93,7 @@ func needs(c *fsmpb.Command) (verb fsmpb.Verb, queue string, targets []string) {
 func (s *speaker) rights(t *rapid.T) (can []*fsmpb.Right) {
 	for range draw(t, "rights", 0, 3) {
 		text := one(t, "right", []string{"admin", "backup", "manage *", "manage a", "look *", "send a", "send b*", "receive a", "receive *", "send c", "manage @registered"})
-		r, _ := ParseRight(text)
+		r, _ := rights.Parse(text)
 		can = append(can, r)
 	}
 	return can
@@ -100,7 +104,7 @@ var teammate = &fsmpb.Principal{ApiKey: hashOf("teammate")}
 
 func parseRights(texts ...string) (can []*fsmpb.Right) {
 	for _, text := range texts {
-		right, _ := ParseRight(text)
+		right, _ := rights.Parse(text)
 		can = append(can, right)
 	}
 	return can
@@ -113,13 +117,13 @@ func createKey(p *fsmpb.Principal, rights ...string) *fsmpb.Command {
 
 // wantPrivacy checks what callers with few permissions see of the first jobs. The permission send
 // shows a caller's own jobs, without the values of their steps.
-func (m *model) wantPrivacy(t *rapid.T, v *View) {
+func (m *model) wantPrivacy(t *rapid.T, v *query.View) {
 	verb, sender := one(t, "permission", []string{"send", "look", "receive"}), uint64(draw(t, "caller", 1, 2))
 	for name, q := range m.queues {
-		by := &caller{id: sender, can: parseRights(verb + " " + name)}
+		by := &access.Caller{ID: sender, Can: parseRights(verb + " " + name)}
 		for _, x := range q.messages[:min(len(q.messages), 5)] {
-			found := only(v.findJobs(by, &fsmpb.FindJobs{Number: x.number}).GetFound().Jobs)
-			peeked := only(v.peek(by, &fsmpb.PeekMessages{Queue: name, Number: x.number}).GetPeek().GetMessages())
+			found := only(v.FindJobs(by, &fsmpb.FindJobs{Number: x.number}).GetFound().Jobs)
+			peeked := only(v.Peek(by, &fsmpb.PeekMessages{Queue: name, Number: x.number}).GetPeek().GetMessages())
 			maySee := verb == "receive" || verb == "send" && x.sender == sender
 			if (found != nil) != maySee || (peeked != nil) != maySee {
 				t.Fatalf("with %s, caller %d finds {%v} and peeks {%v} for %+v", verb, sender, found, peeked, x)

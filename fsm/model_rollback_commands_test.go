@@ -4,6 +4,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
 )
 
 func tryWith(queue string, r *fsmpb.Receipt, name string, o *fsmpb.RollbackOptions) *fsmpb.Command {
@@ -45,7 +46,7 @@ func (s *speaker) options(t *rapid.T, commits bool) *fsmpb.RollbackOptions {
 	n := s.message(t, to, nil)
 	n.Content = withBody(one(t, "refund", []string{"all", "half", ""})).Content
 	if !rarely(t, "compensation with any options", 20) {
-		n.Key, n.IfExists, n.Set = "", byWindow, ""
+		n.Key, n.IfExists, n.Set = "", jobstate.ByWindow, ""
 	}
 	o.OnRollback = &fsmpb.QueuedMessage{Queue: to, Message: n}
 	return o

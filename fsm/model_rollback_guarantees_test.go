@@ -8,6 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
 )
 
 // sagaWitness keeps the books of a shop whose workers and operators do anything in any order. It
@@ -112,7 +113,7 @@ func (w *sagaWitness) balance() {
 	}
 	for _, o := range w.openOrders() {
 		job := w.look("q", o.number)
-		o.ended = job == nil || job.State > dead || job.Queue != "" // or it is a dead letter
+		o.ended = job == nil || job.State > jobstate.Dead || job.Queue != "" // or it is a dead letter
 		for _, body := range o.owed {
 			if o.ended || !slices.ContainsFunc(job.Steps, func(e *fsmpb.Step) bool { return e.Value == body }) {
 				w.t.Fatalf("the refund %s is lost: {%v}", body, job)
@@ -129,7 +130,7 @@ func (w *sagaWitness) bookRefund(body string) {
 		if !slices.Contains(o.owed, body) {
 			continue
 		}
-		if job := w.look("q", o.number); o.tried && !w.isWithdrawn(o, job) || job.GetState() != cancelled {
+		if job := w.look("q", o.number); o.tried && !w.isWithdrawn(o, job) || job.GetState() != jobstate.Cancelled {
 			w.t.Fatalf("the refund %s is sent, although the order may ship: {%v}", body, job)
 		}
 		o.owed = without(o.owed, []string{body})
@@ -143,7 +144,7 @@ func (w *sagaWitness) bookRefund(body string) {
 func (w *sagaWitness) isWithdrawn(o *sagaOrder, job *fsmpb.PeekedMessage) bool {
 	mayShip := func(child uint64) bool {
 		left := w.look("q", child)
-		return w.orders[child] != nil || left != nil && left.State != cancelled
+		return w.orders[child] != nil || left != nil && left.State != jobstate.Cancelled
 	}
 	return job.GetStop() != nil && !o.triedStep && !slices.ContainsFunc(job.Steps, func(e *fsmpb.Step) bool {
 		return e.Name == "deliver" && slices.ContainsFunc(e.Children, mayShip)
@@ -230,7 +231,7 @@ func (w *sagaWitness) work(o *sagaOrder) {
 	case "finish":
 		o.receipt.Lenient = true
 		w.apply(commandOf(nil, "q", &fsmpb.Operation{Delete: o.receipt, AllRead: true}))
-		if o.parent.GetCall() == "deliver" && w.look("q", o.number).GetState() == done {
+		if o.parent.GetCall() == "deliver" && w.look("q", o.number).GetState() == jobstate.Done {
 			w.ships(w.orders[o.parent.Number])
 		}
 	case "return":

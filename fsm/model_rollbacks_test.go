@@ -8,7 +8,10 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/codec"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
 )
 
 // These are the rules of compensations and commits. The model has no phases, and looks at the
@@ -57,13 +60,13 @@ func (x *modelMessage) shownRollback() *fsmpb.Rollback {
 	case !x.isSaga():
 		return nil
 	case x.rolledBack:
-		r.State = sagaRolledBack
+		r.State = jobstate.SagaRolledBack
 	case x.committed:
-		r.State = sagaCommitted
+		r.State = jobstate.SagaCommitted
 	case x.commits():
-		r.State = sagaCommitting
+		r.State = jobstate.SagaCommitting
 	default:
-		r.State = sagaHeld
+		r.State = jobstate.SagaHeld
 	}
 	return r
 }
@@ -83,19 +86,19 @@ func (m *model) optionRecords(by *modelCaller, q *modelQueue, x *modelMessage, w
 		return nil, &fsmpb.Error{Code: invalidStep}
 	case x.commit() == nil && x.stop != nil:
 		m.note("a stop comes before a commit", commits && x.isSaga())
-		return nil, &fsmpb.Error{Code: CodeJobStopped}
+		return nil, &fsmpb.Error{Code: errcode.JobStopped}
 	case holds:
 		e, err := m.compensation(by, q, x, proto.CloneOf(o.OnRollback))
 		if err != nil {
 			return nil, err
 		}
 		if to := m.queues[e.Queue]; m.lacksBytes(q, to) && !m.passes(q, to) {
-			return nil, &fsmpb.Error{Code: CodeQueueFull}
+			return nil, &fsmpb.Error{Code: errcode.QueueFull}
 		}
 		added = append(added, e)
 	case o.OnRollback == nil:
-	case first.Queue != o.OnRollback.Queue, first.Value != contentOf(o.OnRollback.Message.Content).Body:
-		m.warn(WarnCompensationChanged, w.Name)
+	case first.Queue != o.OnRollback.Queue, first.Value != codec.ContentOf(o.OnRollback.Message.Content).Body:
+		m.warn(errcode.WarnCompensationChanged, w.Name)
 	}
 	if commits {
 		added = append(added, &fsmpb.Step{Kind: commitEntry})
@@ -118,16 +121,16 @@ func (m *model) compensation(by *modelCaller, q *modelQueue, x *modelMessage, jo
 	case forbidden != nil:
 		return nil, forbidden.Error
 	case to == nil:
-		return nil, &fsmpb.Error{Code: CodeQueueNotFound}
+		return nil, &fsmpb.Error{Code: errcode.QueueNotFound}
 	case to.storesNothing() || to.isTemporary():
 		return nil, &fsmpb.Error{Code: invalidStep}
-	case n.Key+n.Set != "" || n.IfExists != byWindow:
-		return nil, &fsmpb.Error{Code: CodeInvalid}
+	case n.Key+n.Set != "" || n.IfExists != jobstate.ByWindow:
+		return nil, &fsmpb.Error{Code: errcode.Invalid}
 	case to.invalid(n) != "":
 		return nil, &fsmpb.Error{Code: to.invalid(n)}
 	}
 	return &fsmpb.Step{
-		Kind: compensationEntry, Queue: job.Queue, Value: contentOf(n.Content).Body, Sender: new(by.id),
+		Kind: compensationEntry, Queue: job.Queue, Value: codec.ContentOf(n.Content).Body, Sender: new(by.id),
 		Job: encode(&fsmpb.NewMessage{DelayS: n.DelayS, Group: n.Group, Priority: n.Priority, KeepS: n.KeepS}),
 	}, nil
 }
@@ -218,7 +221,7 @@ func (m *model) reviewCommit(x *modelMessage) (failure string) {
 }
 
 func (x *modelMessage) commitUnknown(reason string) string {
-	return (&saga{commitName: x.commit().Name}).unknownCommit(reason)
+	return (&jobstate.Saga{CommitName: x.commit().Name}).UnknownCommit(reason)
 }
 
 // noteFailure lets an uncaught failure stop a job that has something to undo.
@@ -247,7 +250,7 @@ func (m *model) rollBackIfDue(q *modelQueue, x *modelMessage) bool {
 
 func jobOfCompensation(e *fsmpb.Step) *fsmpb.NewMessage {
 	n := &fsmpb.NewMessage{}
-	if err := decode(e.Job, n); err != nil {
+	if err := codec.Decode(e.Job, n); err != nil {
 		panic(err)
 	}
 	n.Content = withBody(e.Value).Content
@@ -375,10 +378,10 @@ func (m *model) resistsDelete(x *modelMessage, r *fsmpb.Receipt, how *fsmpb.Canc
 func (m *model) deleteTooEarly(q *modelQueue, x *modelMessage, r *fsmpb.Receipt, c *fsmpb.DeleteMessage) (code string) {
 	if r.Delivery == 0 || x.receivedMS == 0 {
 		m.note("a cancel would drop compensations", r.Delivery == 0)
-		return CodeCompensationsHeld
+		return errcode.CompensationsHeld
 	}
 	if x.mustRollBack() {
-		m.warn(WarnJobStopped)
+		m.warn(errcode.WarnJobStopped)
 	}
 	if c.AllRead || len(c.UnreadSignals) > 0 {
 		x.readsUpTo(c.UnreadSignals)

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -23,10 +24,10 @@ func (m *model) scheduleCommand(by *modelCaller, c *fsmpb.Command) *fsmpb.Result
 			return err
 		}
 		if m.schedules[r.Name] != nil {
-			return coded(CodeScheduleExists)
+			return coded(errcode.ScheduleExists)
 		}
 		if m.hasAllObjects(r.Queue, false) {
-			return coded(CodeLimitReached)
+			return coded(errcode.LimitReached)
 		}
 		if code := m.queues[r.Queue].invalid(r.Message); code != "" && !r.Paused {
 			return coded(code)
@@ -64,7 +65,7 @@ func (m *model) maySchedule(by *modelCaller, queue string) *fsmpb.Result {
 		return err
 	}
 	if m.queues[queue] == nil {
-		return coded(CodeQueueNotFound)
+		return coded(errcode.QueueNotFound)
 	}
 	return nil
 }
@@ -73,7 +74,7 @@ func (m *model) maySchedule(by *modelCaller, queue string) *fsmpb.Result {
 func (m *model) scheduleOf(by *modelCaller, name string) (*fsmpb.Schedule, *fsmpb.Result) {
 	r := m.schedules[name]
 	if r == nil || by.lacksOn(fsmpb.Verb_LOOK, r.Queue, r.SelfRegistered) != nil {
-		return nil, coded(CodeScheduleNotFound)
+		return nil, coded(errcode.ScheduleNotFound)
 	}
 	return r, by.lacks(fsmpb.Verb_MANAGE, r.Queue)
 }
@@ -87,13 +88,13 @@ func (m *model) updateSchedule(by *modelCaller, to *fsmpb.Schedule) *fsmpb.Resul
 	case err != nil:
 		return err
 	case r.Version != to.Version:
-		return coded(CodeScheduleChanged)
+		return coded(errcode.ScheduleChanged)
 	}
 	if code := m.queues[to.Queue].invalid(to.Message); code != "" && !to.Paused {
 		return coded(code)
 	}
 	if m.quotaFor(to.Queue) != m.quotaFor(r.Queue) && m.hasAllObjects(to.Queue, false) {
-		return coded(CodeLimitReached)
+		return coded(errcode.LimitReached)
 	}
 	next := proto.CloneOf(to)
 	next.Version++
@@ -119,7 +120,7 @@ func (m *model) fireSchedule(c *fsmpb.FireSchedule) *fsmpb.Result {
 	r.LastMs, r.NextMs = c.PlannedMs, c.NextMs
 	r.DuplicateOf = m.duplicateOf(result)
 	if r.Error = result.Error.GetCode(); r.NextMs == 0 {
-		r.Error = CodeInvalid
+		r.Error = errcode.Invalid
 	}
 	return result
 }
@@ -134,7 +135,7 @@ func (m *model) duplicateOf(r *fsmpb.Result) (number uint64) {
 
 func (m *model) sendScheduled(by *modelCaller, r *fsmpb.Schedule, planned string) *fsmpb.Result {
 	if m.queues[r.Queue] == nil || m.hasOtherOrigin(r.SelfRegistered, r.Queue) {
-		return coded(CodeQueueNotFound)
+		return coded(errcode.QueueNotFound)
 	}
 	n := proto.CloneOf(r.Message)
 	n.Content = append(n.Content, encode(&fsmpb.Content{Planned: planned})...)

@@ -9,7 +9,12 @@ import (
 	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
 
+	"github.com/fastqueue/fastqueue/fsm/access"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/codec"
+	"github.com/fastqueue/fastqueue/fsm/query"
+	"github.com/fastqueue/fastqueue/fsm/rights"
 )
 
 func eraseJob(queue string, number uint64, isNote bool) *fsmpb.Command {
@@ -35,10 +40,10 @@ func (m *model) erase(q *modelQueue, r *fsmpb.Receipt) (code string) {
 	x := cmp.Or(q.find(r.Number), q.findFinished(r.Number))
 	switch {
 	case x == nil || x.place == "moved" && !r.Ended:
-		return CodeMessageNotFound
+		return errcode.MessageNotFound
 	case x.isFinished() || x.place == "moved":
-	case x.cannotFinish() || x.shielded || x.kept && contentOf(x.content).Compensates != nil:
-		return CodeCompensationsHeld
+	case x.cannotFinish() || x.shielded || x.kept && codec.ContentOf(x.content).Compensates != nil:
+		return errcode.CompensationsHeld
 	default:
 		m.cancel(q, x, nil, "")
 	}
@@ -62,7 +67,7 @@ func (m *model) pauseAfterErasure(q *modelQueue, erased *modelMessage) {
 func (m *model) wantSearch(t *rapid.T, f *FSM, filter *fsmpb.MessageFilter) {
 	pattern := one(t, "searcher", []string{"*", "a", "b*"})
 	c := &fsmpb.SearchJobs{Filter: filter, WithFinished: rapid.Bool().Draw(t, "with finished"), Limit: one(t, "page", []uint32{1, 3, 1_000})}
-	work := one(t, "work", []int{1, 200, maxSearchWork})
+	work := one(t, "work", []int{1, 200, query.MaxSearchWork})
 	filters := []*fsmpb.MessageFilter{filter}
 	if c.WithFinished && filter.State == nil {
 		filters = append(filters, proto.CloneOf(filter))
@@ -72,7 +77,7 @@ func (m *model) wantSearch(t *rapid.T, f *FSM, filter *fsmpb.MessageFilter) {
 	for name, q := range m.queues {
 		for _, f := range filters {
 			for _, number := range q.peek(f, m.idOfSet(f.Set)) {
-				if matches(pattern, name) {
+				if rights.Matches(pattern, name) {
 					jobs[number] = name + " " + q.job(number).place
 					wantCounts[jobs[number]]++
 				}
@@ -85,10 +90,10 @@ func (m *model) wantSearch(t *rapid.T, f *FSM, filter *fsmpb.MessageFilter) {
 	}
 	v, counts := f.View(), map[string]uint32{}
 	defer v.Close()
-	by := &caller{can: parseRights("look *", "receive "+pattern), origins: v}
+	by := &access.Caller{Can: parseRights("look *", "receive "+pattern), Origins: v}
 	for _, c.Count = range []bool{false, true} {
 		for more := true; more; more = c.After != 0 {
-			page := v.searchQueues(by, c, work).GetSearch()
+			page := v.SearchQueues(by, c, work).GetSearch()
 			for _, p := range page.Jobs {
 				got = append(got, fmt.Sprint(p.Number, p.Queue+" "+placeOf(p.State)))
 			}

@@ -8,6 +8,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // These tests check guarantees for sends in steps and sends as signals, without the model.
@@ -43,7 +45,7 @@ func TestStepsSendExactlyOnce(t *testing.T) {
 // stepSendsRound lets current and late workers of one job save steps with sends, also twice and
 // into full or missing queues. The targets must get the sends of the saved runs, and no others.
 func stepSendsRound(t *rapid.T) {
-	w := newWitness(t, func(b *budgets) { b.steps = one(t, "records", []int{MaxSteps, 4}) })
+	w := newWitness(t, func(b *budgets) { b.steps = one(t, "records", []int{limits.MaxSteps, 4}) })
 	w.create("flows", &fsmpb.QueueSettings{Workflow: uint32(draw(t, "workflow", 0, 1))})
 	w.create("mails", &fsmpb.QueueSettings{MaxLength: one(t, "max_length", []uint64{1, unlimited})})
 	job := w.apply(send("flows", 1)).GetSend().First
@@ -105,7 +107,7 @@ type inboxRun struct {
 }
 
 func sentSignalsRound(t *rapid.T) {
-	w := &inboxWitness{witness: newWitness(t, func(b *budgets) { b.steps = one(t, "records", []int{MaxSteps, 3}) })}
+	w := &inboxWitness{witness: newWitness(t, func(b *budgets) { b.steps = one(t, "records", []int{limits.MaxSteps, 3}) })}
 	w.create("letters", &fsmpb.QueueSettings{})
 	w.create("q", &fsmpb.QueueSettings{
 		MaxLength:            one(t, "max_length", []uint64{unlimited, 1}),
@@ -199,7 +201,7 @@ func (w *inboxWitness) endRun(r *fsmpb.Receipt, unread []uint32) bool {
 		{Return: &fsmpb.MessageReturn{Receipt: r, Error: "failed"}},
 	})
 	result := w.apply(mergedAlone("q", o)).GetMerged().Results[0]
-	if result.Error != nil || w.look("q", r.Number).GetState() == dead {
+	if result.Error != nil || w.look("q", r.Number).GetState() == jobstate.Dead {
 		return false
 	}
 	return o.Delete != nil || o.Return.Restart != nil

@@ -8,6 +8,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 const setBody = "all members have ended"
@@ -19,7 +21,7 @@ func (s *speaker) result(t *rapid.T) string {
 	if !rapid.Bool().Draw(t, "with result") {
 		return ""
 	}
-	return one(t, "result", []string{"42", "yes", strings.Repeat("r", maxContentRead+1)})
+	return one(t, "result", []string{"42", "yes", strings.Repeat("r", jobstate.MaxContentRead+1)})
 }
 
 // withResults sometimes gives each receipt of a delete a result.
@@ -81,7 +83,7 @@ func (s *speaker) newSet(t *rapid.T, name, queue string) *fsmpb.CreateSet {
 // crowdSets lets a new user who can only send compete with the admin for the last sets.
 func (c *comparison) crowdSets(t *rapid.T) {
 	s := c.speaker
-	if c.model.budget.sets == MaxSets {
+	if c.model.budget.sets == limits.MaxSets {
 		return
 	}
 	say := func(p *fsmpb.Principal, command *fsmpb.Command) {

@@ -9,7 +9,11 @@ import (
 	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
 
+	"github.com/fastqueue/fastqueue/fsm/access"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/codec"
+	"github.com/fastqueue/fastqueue/fsm/internal/published"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
@@ -86,7 +90,7 @@ func (t *modelSet) content() *fsmpb.Content {
 	n := t.counts()
 	counts := fmt.Sprintf(`{"name":%q,"total":%d,"done":%d,"dead":%d,"cancelled":%d,"expired":%d}`,
 		t.Name, len(t.members), n["done"], n["dead"], n["cancelled"], n["expired"])
-	body := contentOf(t.message.GetContent()).Body
+	body := codec.ContentOf(t.message.GetContent()).Body
 	return &fsmpb.Content{Body: body, Attributes: []*fsmpb.Attribute{{Name: "fastqueue.set", Value: &fsmpb.Attribute_StringValue{StringValue: counts}}}}
 }
 
@@ -115,7 +119,7 @@ func (m *model) setCommand(by *modelCaller, c *fsmpb.Command) *fsmpb.Result {
 	case c.GetDeleteSet() != nil:
 		return m.deleteSet(by, t, c.GetDeleteSet().Cancel)
 	case t.hasExpired():
-		return coded(CodeSetExpired)
+		return coded(errcode.SetExpired)
 	case t.SealedMs == 0:
 		t.SealedMs = m.now
 		m.planSet(t, 0)
@@ -127,7 +131,7 @@ func (m *model) setCommand(by *modelCaller, c *fsmpb.Command) *fsmpb.Result {
 func (m *model) setOf(by *modelCaller, name string) (*modelSet, *fsmpb.Result) {
 	t := m.sets[name]
 	if t == nil {
-		return nil, coded(CodeSetNotFound)
+		return nil, coded(errcode.SetNotFound)
 	}
 	return t, by.lacksOn(fsmpb.Verb_SEND, t.Queue, t.SelfRegistered)
 }
@@ -142,15 +146,15 @@ func (m *model) createSet(by *modelCaller, c *fsmpb.CreateSet) *fsmpb.Result {
 	}}
 	switch {
 	case q == nil:
-		return coded(CodeQueueNotFound)
+		return coded(errcode.QueueNotFound)
 	case q.storesNothing():
-		return coded(CodeInvalid)
+		return coded(errcode.Invalid)
 	case m.sets[c.Name] != nil:
-		return coded(CodeSetExists)
+		return coded(errcode.SetExists)
 	case t.HasMessage && q.invalid(t.withCounts()) != "":
 		return coded(q.invalid(t.withCounts()))
 	case m.hasAllObjects(c.Queue, t.OfProducer), !m.makeRoomForSet(by):
-		return coded(CodeLimitReached)
+		return coded(errcode.LimitReached)
 	}
 	t.Id, m.sets[c.Name] = m.newID(), t
 	m.planSet(t, m.now+modelDay)
@@ -187,7 +191,7 @@ func (m *model) deleteSet(by *modelCaller, t *modelSet, cancel bool) *fsmpb.Resu
 		}
 	}
 	if slices.ContainsFunc(queues, func(q *modelQueue) bool { return m.activeTask(q) != nil }) {
-		return coded(CodeTaskRunning)
+		return coded(errcode.TaskRunning)
 	}
 	result := showSet(t)
 	for _, q := range queues {
@@ -212,9 +216,9 @@ func (m *model) setToJoin(by *modelCaller, name string, parent *modelMessage) (*
 	case err != nil:
 		return nil, err.Error
 	case t.hasExpired():
-		return nil, &fsmpb.Error{Code: CodeSetExpired}
+		return nil, &fsmpb.Error{Code: errcode.SetExpired}
 	case t.SealedMs != 0 && !inherits:
-		return nil, &fsmpb.Error{Code: CodeSetSealed}
+		return nil, &fsmpb.Error{Code: errcode.SetSealed}
 	}
 	return t, nil
 }
@@ -354,9 +358,9 @@ func (m *model) sendSetMessage(t *modelSet) (code string) {
 	case !t.HasMessage:
 		return ""
 	case q == nil, q.storesNothing(), q.selfRegistered != t.SelfRegistered:
-		return CodeQueueNotFound
+		return errcode.QueueNotFound
 	case uint64(len(q.messages)) >= q.settings.MaxLength, m.isAt(q, 2):
-		return CodeQueueFull
+		return errcode.QueueFull
 	}
 	n := t.withCounts()
 	if code = m.unsendable(q, n); code == "" {
@@ -411,10 +415,10 @@ func (m *model) setLines() (lines []string) {
 func (m *model) wantSets(t *rapid.T, f *FSM) {
 	v := f.View()
 	defer v.Close()
-	var counters SetCounters
+	var counters published.SetCounters
 	var expired int64
 	for name, want := range m.sets {
-		got := v.getSet(&caller{can: []*fsmpb.Right{{Verb: fsmpb.Verb_ADMIN}}}, &fsmpb.GetSet{Name: name}).GetSet()
+		got := v.GetSet(&access.Caller{Can: []*fsmpb.Right{{Verb: fsmpb.Verb_ADMIN}}}, &fsmpb.GetSet{Name: name}).GetSet()
 		complete := want.SealedMs != 0 && want.counts()["open"] == 0 && (want.EndedMs != 0 || want.QuietMs <= m.now && (want.DueMs == 0 || want.DueMs > m.now))
 		if want.HasMessage && (got.GetMessage() != 0) != (complete && got.GetError() == nil) || got.GetMessage() != want.Message {
 			t.Fatalf("the set is %v, and its members are %v", got, want.counts())

@@ -6,6 +6,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
+	"github.com/fastqueue/fastqueue/fsm/setting"
 )
 
 // All actions share these queues and topics, so each action meets the jobs that others have left.
@@ -24,9 +26,9 @@ var settingValues = map[string][]uint64{
 	"delay":                    {0, 0, 0, 1, 2, 6, 0},
 	"retention":                {0, 0, 8, 3, 5, 60, 3_600},
 	"wait_time":                {0, 20},
-	"max_message_bytes":        {0, 0, 0, 0, 20, 1_024, 400_000, MaxMessageBytes},
+	"max_message_bytes":        {0, 0, 0, 0, 20, 1_024, 400_000, limits.MaxMessageBytes},
 	"paused":                   {0, 0, 0, 0, 0, 0, 0, 0, 1, 0},
-	"max_leased":               {0, 0, 0, 0, 1, 3, 100, MaxLeasesPerQueue},
+	"max_leased":               {0, 0, 0, 0, 1, 3, 100, limits.MaxLeasesPerQueue},
 	"max_leased_per_group":     {0, 0, 2, 1, 3, 0},
 	"max_per_second":           {0, 0, 0, 4, 1, 3},
 	"max_per_period":           {0, 0, 0, 5, 2, 20},
@@ -40,7 +42,7 @@ var settingValues = map[string][]uint64{
 	"fresh_attempts":           {0, 1},
 	"interruptible":            {0, 0, 1, 0},
 	"max_schedules":            {3, 100, 0, 1},
-	"delete_when_idle":         {0, 0, 0, 0, uint64(MinIdle.Seconds())},
+	"delete_when_idle":         {0, 0, 0, 0, uint64(limits.MinIdle.Seconds())},
 	"workflow":                 {1, 0},
 	"edition":                  {2, 1},
 	"fifo":                     {0, 1},
@@ -58,12 +60,12 @@ var anyNumber = rapid.Uint64()
 // settings draws all settings of a queue or a topic. Most results fit the other queues.
 func (s *speaker) settings(t *rapid.T, name string) *fsmpb.QueueSettings {
 	o := &fsmpb.QueueSettings{}
-	for _, setting := range QueueSettings {
-		values, ok := settingValues[setting.Name]
+	for _, option := range setting.All {
+		values, ok := settingValues[option.Name]
 		if !ok {
-			t.Fatalf("add the setting %s to settingValues", setting.Name)
+			t.Fatalf("add the setting %s to settingValues", option.Name)
 		}
-		setting.Put(o, int64(one(t, setting.Name, values)))
+		option.Put(o, int64(one(t, option.Name, values)))
 	}
 	if oneIn(t, "subscriber", 2) {
 		o.Topics = s.topics(t)
@@ -122,9 +124,9 @@ func (s *speaker) create(t *rapid.T, name string) *fsmpb.Command {
 func (s *speaker) update(t *rapid.T, name string) *fsmpb.UpdateQueue {
 	o, u := s.settings(t, name), &fsmpb.UpdateQueue{Name: name}
 	n := one(t, "settings for each one that changes", []int{3, 1, 8})
-	for _, setting := range QueueSettings {
-		if !setting.Fixed && rarely(t, setting.Name, n) {
-			setting.Put(u, setting.Of(o))
+	for _, option := range setting.All {
+		if !option.Fixed && rarely(t, option.Name, n) {
+			option.Put(u, option.Of(o))
 		}
 	}
 	if rarely(t, "dead_letter_queue", max(3, n)) {

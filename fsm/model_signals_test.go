@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -33,9 +34,9 @@ func (m *model) signalOnce(by *modelCaller, q *modelQueue, c *fsmpb.SignalMessag
 	case x.signalWith(k) != nil:
 		return m.onceForKey(by.id, q, ofRequest, apply)
 	case x.number == first.result.GetSignalled():
-		return coded(CodeKeyReused)
+		return coded(errcode.KeyReused)
 	case c.Job.Key != "" && slices.Contains([]uint64{x.replacedBy, x.waitsFor}, first.result.GetSignalled()):
-		return coded(CodeKeyReused)
+		return coded(errcode.KeyReused)
 	}
 	return m.onceForKey(by.id, q, ofRequest, func() (*fsmpb.Result, bool) {
 		result := m.onceForKey(by.id, q, with(encodeID(x.number)), apply)
@@ -59,7 +60,7 @@ func (m *model) signal(by *modelCaller, named *modelQueue, c *fsmpb.SignalMessag
 		return m.stopMessage(by, named, c)
 	}
 	if c.Name == "" {
-		return coded(CodeInvalid), false
+		return coded(errcode.Invalid), false
 	}
 	q, x, code := m.toSignal(named, c)
 	if code != "" {
@@ -77,19 +78,19 @@ func (m *model) signal(by *modelCaller, named *modelQueue, c *fsmpb.SignalMessag
 	reachesMore := slices.ContainsFunc(known.GetVoidIn(), func(in string) bool { return !slices.Contains(e.VoidIn, in) })
 	if known != nil && !reachesMore && known.VoidMs == 0 && (counts(known) || !counts(e)) {
 		if known.Name != c.Name || known.Value != c.Value {
-			return coded(CodeKeyReused), false
+			return coded(errcode.KeyReused), false
 		}
 		return again(result, fsmpb.Replayed_BY_IDEMPOTENCY_KEY), false
 	}
 	if x.waitsFor != 0 && c.Job.Key != "" {
-		return coded(CodeKeyTaken), false
+		return coded(errcode.KeyTaken), false
 	}
 	if n, size := x.used(true); n == m.budget.steps || size+len(c.Name+c.Value) > m.budget.signalsBytes {
-		return coded(CodeLimitReached), false
+		return coded(errcode.LimitReached), false
 	}
 	if m.isAt(q, 2) && !x.wait.endsWith(e) {
 		m.note("a quota rejects a signal", true)
-		return coded(CodeQueueFull), false
+		return coded(errcode.QueueFull), false
 	}
 	m.adviseKey(q, x, c.Job)
 	result.Warnings = m.takeWarnings()
@@ -141,7 +142,7 @@ func (m *model) toSignal(q *modelQueue, c *fsmpb.SignalMessage) (*modelQueue, *m
 	r := c.Job
 	byKey := r.Key != ""
 	if byKey && q.settings.DeduplicatePerGroup != 0 && r.Group == "" {
-		return nil, nil, CodeInvalid
+		return nil, nil, errcode.Invalid
 	}
 	if x := m.unfinished(q, r); x != nil {
 		if earlier := q.awaitedWorkflow(x, r); earlier != nil {
@@ -157,7 +158,7 @@ func (m *model) toSignal(q *modelQueue, c *fsmpb.SignalMessage) (*modelQueue, *m
 	if letters, x := m.deadLetter(q, r); x != nil {
 		return letters, x, ""
 	}
-	return nil, nil, CodeMessageNotFound
+	return nil, nil, errcode.MessageNotFound
 }
 
 // deadLetter finds a job of q in its dead-letter queue. It can return nil.
@@ -212,7 +213,7 @@ func (m *model) warnOfUnread(q *modelQueue, x *modelMessage, unread []*fsmpb.Ste
 	slices.SortFunc(unread, func(a, b *fsmpb.Step) int { return cmp.Compare(a.Name, b.Name) })
 	for _, e := range unread {
 		if x.source == "" || e.SavedIn == m.nameOf(q) {
-			m.warn(WarnUnreadSignals, e.Name)
+			m.warn(errcode.WarnUnreadSignals, e.Name)
 		}
 	}
 }

@@ -22,7 +22,7 @@ func size(t *rapid.T, what string, usual int) int {
 func drawBudgets(t *rapid.T) budgets {
 	b := defaultBudgets
 	// The model does not know the size of a result, so it ends a record of keys always or never.
-	b.recordBytes = one(t, "bytes of a record", []int{math.MaxInt, math.MaxInt, 1})
+	b.RecordBytes = one(t, "bytes of a record", []int{math.MaxInt, math.MaxInt, 1})
 	if draw(t, "real budgets", 0, 9) == 9 {
 		return b
 	}
@@ -36,13 +36,13 @@ func drawBudgets(t *rapid.T) budgets {
 		expiredBytes:   size(t, "expired bytes", b.expiredBytes),
 		taskBytes:      size(t, "bytes of a task", b.taskBytes),
 		receiveBytes:   one(t, "bytes of a receive", []int{b.receiveBytes, b.receiveBytes, 50, 1}), // other budgets need many leases
-		singleDeletes:  size(t, "single deletes", b.singleDeletes),
+		SingleDeletes:  size(t, "single deletes", b.SingleDeletes),
 		firstOfGroup:   size(t, "first of a group", b.firstOfGroup),
-		recordKeys:     size(t, "keys of a record", b.recordKeys),
-		recordBytes:    b.recordBytes,
-		indexedKeys:    size(t, "indexed keys", b.indexedKeys),
-		callerKeys:     size(t, "keys of a caller", b.callerKeys),
-		sessionResults: size(t, "results of a session", b.sessionResults),
+		RecordKeys:     size(t, "keys of a record", b.RecordKeys),
+		RecordBytes:    b.RecordBytes,
+		IndexedKeys:    size(t, "indexed keys", b.IndexedKeys),
+		CallerKeys:     size(t, "keys of a caller", b.CallerKeys),
+		SessionResults: size(t, "results of a session", b.SessionResults),
 		sets:           one(t, "sets", []int{b.sets, b.sets, 4, 5}),
 		steps:          one(t, "steps", []int{b.steps, 12, draw(t, "few steps", 1, 8)}),
 		stepsBytes:     one(t, "bytes of steps", []int{b.stepsBytes, 2_500, draw(t, "few bytes of steps", 1, 1_500)}),

@@ -10,6 +10,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
+	"github.com/fastqueue/fastqueue/fsm/internal/queuestate"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
@@ -138,7 +140,7 @@ func storedState(t *rapid.T, f *FSM) string {
 	t.Helper()
 	r := f.Store().NewReader()
 	defer r.Close()
-	s := stored{t: t, r: r, lines: []string{fmt.Sprintf("next id %d", f.state.nextID)}}
+	s := stored{t: t, r: r, lines: []string{fmt.Sprintf("next id %d", f.state.NextID)}}
 	lower, upper := store.State()
 	r.Scan(lower, upper, func(key, value []byte) bool {
 		s.add(key, value)
@@ -180,14 +182,14 @@ func (s *stored) add(key, value []byte) {
 		s.note(rateOfGroup, bigEndian(key[1:9]), store.Number(key), deliveriesIn(r.Recent), r.Limited, r.DueMs, r.Pause.GetJob())
 		s.addTickets(bigEndian(key[1:9]), store.Number(key), r.Line)
 	case store.IndexOfKey(0, 0)[0]:
-		e, _ := decodeIndexEntry(value)
-		s.note(nameOfJob, bigEndian(key[1:9]), store.Number(key), e.text, e.ended)
+		e, _ := jobstate.DecodeIndexEntry(value)
+		s.note(nameOfJob, bigEndian(key[1:9]), store.Number(key), e.Text, e.Ended)
 	case 'S':
 		set := decoded(s.t, value, &fsmpb.Set{})
 		for _, open := range set.Open {
 			s.note("set %d has %d open members in %d", set.Id, open.Count, open.Queue)
 		}
-		s.note("set %v", withPublicErrors(&fsmpb.Result{Value: &fsmpb.Result_Set{Set: withoutQueues(set)}}).GetSet())
+		s.note("set %v", withPublicErrors(&fsmpb.Result{Value: &fsmpb.Result_Set{Set: queuestate.WithoutQueues(set)}}).GetSet())
 	case 'I':
 		for _, issuer := range decoded(s.t, value, &fsmpb.IssuerList{}).Issuers {
 			s.note("issuer %x", encode(issuer))
@@ -203,66 +205,66 @@ func (s *stored) add(key, value []byte) {
 	case 'M':
 		s.note("message of set %d: %x", bigEndian(key[1:]), value)
 	case 'e':
-		if m := s.state(bigEndian(key[1:9]), store.Number(key)); m.flags&largeResult == 0 {
+		if m := s.state(bigEndian(key[1:9]), store.Number(key)); m.Flags&jobstate.LargeResult == 0 {
 			s.t.Fatalf("the result under %q belongs to no job", key)
 		}
 	case 'm':
 		s.addMessage(bigEndian(key[1:9]), store.Number(key), decoded(s.t, value, &fsmpb.Message{}))
 	case 't':
-		if key[9] == byte(rated) { // Verify compares it with the records
+		if key[9] == byte(queuestate.Rated) { // Verify compares it with the records
 			return
 		}
-		if key[9] == byte(restarted) {
+		if key[9] == byte(jobstate.Restarted) {
 			s.note("retention of %d/%d from %d", bigEndian(key[1:9]), store.Number(key), store.TimelineTime(key))
 			return
 		}
-		if line := fsmpb.MessageState(key[9]); line == finishedLine || line == earlyLine {
-			j, _ := decodeFinished(line, key, value)
-			j.bytes = 0 // Verify compares them with the job
-			if m := s.state(bigEndian(key[1:9]), j.number); m.state <= dead || m.finishedJob() != j || !slices.Contains(j.lines(), line) {
+		if line := fsmpb.MessageState(key[9]); line == jobstate.FinishedLine || line == jobstate.EarlyLine {
+			j, _ := jobstate.DecodeFinished(line, key, value)
+			j.Bytes = 0 // Verify compares them with the job
+			if m := s.state(bigEndian(key[1:9]), j.Number); m.State <= jobstate.Dead || m.FinishedJob() != j || !slices.Contains(j.Lines(), line) {
 				s.t.Fatalf("%q belongs to no finished job; the state is %+v", key, m)
 			}
 			return
 		}
-		if key[9] == byte(taken) {
+		if key[9] == byte(jobstate.Taken) {
 			if v, ok := s.r.Get(store.KeyKey(bigEndian(key[1:9]), string(value))); !ok || bigEndian(v[:8]) != store.Number(key) {
 				s.t.Fatalf("%q with the value %q belongs to no deduplication key", key, value)
 			}
 			return
 		}
 		v, _ := s.r.Get(store.StateKey(bigEndian(key[1:9]), store.Number(key)))
-		if m, ok := decodeMessage(0, v); !ok || byte(m.state) != key[9] || m.at != store.TimelineTime(key) {
+		if m, ok := jobstate.Decode(0, v); !ok || byte(m.State) != key[9] || m.At != store.TimelineTime(key) {
 			s.t.Fatalf("%q belongs to no message; the state is %+v", key, m)
 		}
 	case 'r', 's', 'x':
 		queue := bigEndian(key[1:9])
 		number := store.Number(key)
 		if key[0] == 'r' {
-			number = numberIn(ready, key, value)
+			number = jobstate.NumberIn(jobstate.Ready, key, value)
 		}
 		m := s.state(queue, number)
 		content, ok := s.r.Get(store.MessageKey(queue, number))
-		if ok == (m.state == moved) || key[0] == 'r' && m.state != ready || key[0] == 'x' && !m.failed {
+		if ok == (m.State == jobstate.Moved) || key[0] == 'r' && m.State != jobstate.Ready || key[0] == 'x' && !m.Failed {
 			s.t.Fatalf("%q belongs to no message", key)
 		}
-		if key[0] == 's' && m.replacement != (replacement{}) {
-			s.note(replacementOfJob, queue, number, m.position, m.replacedBy, m.waitsFor, m.dueMS)
+		if key[0] == 's' && m.Replacement != (jobstate.Replacement{}) {
+			s.note(replacementOfJob, queue, number, m.Position, m.ReplacedBy, m.WaitsFor, m.DueMS)
 		}
-		if key[0] == 's' && m.live.end != 0 {
+		if key[0] == 's' && m.Live.End != 0 {
 			s.addOutput(queue, m)
 		}
-		if key[0] == 's' && m.state > dead {
+		if key[0] == 's' && m.State > jobstate.Dead {
 			s.addFinished(queue, m, decoded(s.t, content, &fsmpb.Message{}))
 		}
 	case 'v':
-		k, ok := decodeKey(value)
+		k, ok := jobstate.DecodeTakenKey(value)
 		if !ok {
 			s.t.Fatalf("the deduplication key %q has the value %x", key, value)
 		}
-		if _, listed := s.r.Get(store.TimelineKey(bigEndian(key[1:9]), byte(taken), k.moment().at, k.number)); listed != (k.until != 0) {
-			s.t.Fatalf("the deduplication key %q of message %d until %d is in the timeline: %v", key, k.number, k.until, listed)
+		if _, listed := s.r.Get(store.TimelineKey(bigEndian(key[1:9]), byte(jobstate.Taken), k.Moment().At, k.Number)); listed != (k.Until != 0) {
+			s.t.Fatalf("the deduplication key %q of message %d until %d is in the timeline: %v", key, k.Number, k.Until, listed)
 		}
-		s.lines = append(s.lines, (&modelKey{text: string(key[9:]), number: k.number, untilMS: k.until}).line(bigEndian(key[1:9])))
+		s.lines = append(s.lines, (&modelKey{text: string(key[9:]), number: k.Number, untilMS: k.Until}).line(bigEndian(key[1:9])))
 	case 'u':
 		s.lines = append(s.lines, userLine(decoded(s.t, value, &fsmpb.User{})))
 	case 'a':
@@ -306,9 +308,9 @@ func (s *stored) add(key, value []byte) {
 }
 
 // state reads the record of a message's state, if it has one.
-func (s *stored) state(queue, number uint64) (m message) {
+func (s *stored) state(queue, number uint64) (m jobstate.Message) {
 	if v, ok := s.r.Get(store.StateKey(queue, number)); ok {
-		if m, ok = decodeMessage(number, v); !ok {
+		if m, ok = jobstate.Decode(number, v); !ok {
 			s.t.Fatalf("the state of message %d/%d is %x", queue, number, v)
 		}
 	}
@@ -316,17 +318,17 @@ func (s *stored) state(queue, number uint64) (m message) {
 }
 
 // addFinished checks that a finished job or a note is in its timelines. A note has an empty content.
-func (s *stored) addFinished(queue uint64, m message, content *fsmpb.Message) {
-	for _, line := range m.finishedJob().lines() {
-		if _, ok := s.r.Get(m.finishedJob().key(queue, line)); !ok {
+func (s *stored) addFinished(queue uint64, m jobstate.Message, content *fsmpb.Message) {
+	for _, line := range m.FinishedJob().Lines() {
+		if _, ok := s.r.Get(m.FinishedJob().Key(queue, line)); !ok {
 			s.t.Fatalf("the finished job %+v is not in the timeline %d", m, line)
 		}
 	}
-	failures, _ := s.r.Get(store.FailuresKey(queue, m.number))
-	large, _ := s.r.Get(store.OutputKey(queue, m.number))
+	failures, _ := s.r.Get(store.FailuresKey(queue, m.Number))
+	large, _ := s.r.Get(store.OutputKey(queue, m.Number))
 	x := modelMessage{
-		number: m.number, sender: cmp.Or(m.sender, content.Sender), place: placeOf(m.state), sinceMS: m.since, atMS: m.at,
-		diedHere: m.flags&diedHere != 0, output: m.output + string(large), failures: decoded(s.t, failures, &fsmpb.Failures{}).Failures,
+		number: m.Number, sender: cmp.Or(m.Sender, content.Sender), place: placeOf(m.State), sinceMS: m.Since, atMS: m.At,
+		diedHere: m.Flags&jobstate.DiedHere != 0, output: m.Output + string(large), failures: decoded(s.t, failures, &fsmpb.Failures{}).Failures,
 	}
 	s.lines = append(s.lines, x.finishedLine(queue))
 }
@@ -334,18 +336,18 @@ func (s *stored) addFinished(queue uint64, m message, content *fsmpb.Message) {
 // addMessage checks that a message is in exactly one list, that of its state.
 func (s *stored) addMessage(queue, number uint64, content *fsmpb.Message) {
 	m := s.state(queue, number)
-	if m.state > dead { // see addFinished
+	if m.State > jobstate.Dead { // see addFinished
 		return
 	}
-	if !m.stored {
-		m = readySinceSent(number, content)
+	if !m.Stored {
+		m = jobstate.ReadySinceSent(number, content)
 	}
-	s.note(messageExtras, queue, number, content.Sender, m.keep, content.Set, m.set, m.output, content.Key, content.Claimed)
-	s.note(controlOfJob, queue, number, encode(m.shownStop()), encode(m.shownRollback()), m.mustEnd, m.deadlineMS, m.restarts, content.Content)
-	if w := m.waiting(); w != nil {
-		s.note(waitOfJob, queue, number, encode(w), m.isEndless())
+	s.note(messageExtras, queue, number, content.Sender, m.Keep, content.Set, m.Set, m.Output, content.Key, content.Claimed)
+	s.note(controlOfJob, queue, number, encode(m.ShownStop()), encode(m.ShownRollback()), m.MustEnd, m.DeadlineMS, m.Restarts, content.Content)
+	if w := m.Waiting(); w != nil {
+		s.note(waitOfJob, queue, number, encode(w), m.IsEndless())
 	}
-	if m.unconfirmed && m.state == leased {
+	if m.Unconfirmed && m.State == jobstate.Leased {
 		s.note("unconfirmed %d/%d", queue, number)
 	}
 	if content.Topic != "" {
@@ -354,14 +356,14 @@ func (s *stored) addMessage(queue, number uint64, content *fsmpb.Message) {
 	if content.DeadLetterMs != 0 {
 		s.note("dead letter %d/%d since %d", queue, number, content.DeadLetterMs)
 	}
-	_, isReady := s.r.Get(store.ReadyKey(queue, hashOfGroup(content.Group), m.rank(), m.ready().number))
-	_, isElsewhere := s.r.Get(store.TimelineKey(queue, byte(m.state), m.at, number))
+	_, isReady := s.r.Get(store.ReadyKey(queue, jobstate.HashOfGroup(content.Group), m.Rank(), m.Ready().Number))
+	_, isElsewhere := s.r.Get(store.TimelineKey(queue, byte(m.State), m.At, number))
 	failures, failed := s.r.Get(store.FailuresKey(queue, number))
-	if isReady != (m.state == ready) || isElsewhere == isReady || int32(m.priority) != content.Priority || failed != m.failed || int(m.size) != len(content.Content) {
+	if isReady != (m.State == jobstate.Ready) || isElsewhere == isReady || int32(m.Priority) != content.Priority || failed != m.Failed || int(m.Size) != len(content.Content) {
 		s.t.Fatalf("message %d/%d does not match its state %+v; ready: %v, failed: %v", queue, number, m, isReady, failed)
 	}
 	s.note("message %d/%d of %q with %d %s at %d, sent %d, %d bytes, %d deliveries, %d attempts since %d, received %d by %q, from %q, kept %v, there since %d, failed %x", queue, number,
-		content.Group, content.Priority, strings.ToLower(m.state.String()), m.at, content.SentMs, m.size, m.deliveries, m.attempts, m.first, m.received, m.worker, m.source, m.kept, max(m.since, content.SentMs), failures)
+		content.Group, content.Priority, strings.ToLower(m.State.String()), m.At, content.SentMs, m.Size, m.Deliveries, m.Attempts, m.First, m.Received, m.Worker, m.Source, m.Kept, max(m.Since, content.SentMs), failures)
 }
 
 func bigEndian(b []byte) (n uint64) {

@@ -8,6 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
 )
 
 // deaths lets each leased job with entries die of one.
@@ -147,7 +148,7 @@ func (s *speaker) call(t *rapid.T, name, queue string, n int) *fsmpb.Wait {
 	for i := range n {
 		m := s.message(t, queue, encode(&fsmpb.Content{Body: fmt.Sprint("item ", i%3)}))
 		if !rarely(t, "child with any options", 15) {
-			m.Key, m.IfExists, m.DelayS = "", byWindow, nil
+			m.Key, m.IfExists, m.DelayS = "", jobstate.ByWindow, nil
 		}
 		w.Children = append(w.Children, m)
 	}

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
 )
 
 // flowWitness runs workflows as a worker does, and checks four guarantees with nothing but its own commands and their results:
@@ -175,7 +176,7 @@ func (w *flowWitness) wantChildren(f *flow, call *fsmpb.Step) {
 	for _, e := range f.entriesOf(call.Name, childEntry) {
 		reported = append(reported, e.Child)
 		child, result := w.look("parts", e.Child), w.children[e.Child]
-		if child != nil && child.State < dead || call.Children[e.Index] != e.Child || e.Value != result || (e.Error == "") != (result != "") {
+		if child != nil && child.State < jobstate.Dead || call.Children[e.Index] != e.Child || e.Value != result || (e.Error == "") != (result != "") {
 			w.t.Fatalf("job %d runs with %v, but that child is {%v} with the result %q", f.number, e, child, result)
 		}
 	}

@@ -8,7 +8,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
@@ -197,7 +199,7 @@ func (m *model) save(by *modelCaller, q *modelQueue, x *modelMessage, c *fsmpb.V
 	step := c.Step
 	switch known := x.lastNamed(step.Name); {
 	case step.Name == "", step.Error != "" && len(c.Send) > 0:
-		return &fsmpb.Error{Code: CodeInvalid}
+		return &fsmpb.Error{Code: errcode.Invalid}
 	case known.GetKind() == callEntry:
 		return &fsmpb.Error{Code: invalidStep}
 	case known != nil && counts(known):
@@ -240,7 +242,7 @@ func (m *model) beginWait(by *modelCaller, q *modelQueue, x *modelMessage, r *fs
 	if !isValid || (w.kind == callEntry) != (len(r.Wait.Children) > 0) || w.isFor("") ||
 		len(w.others) > 0 && w.kind != signalEntry || w.stoppable && !x.counted ||
 		by == nil || r.Error != "" || r.Dead || r.Queue != "" {
-		return &fsmpb.Error{Code: CodeInvalid}
+		return &fsmpb.Error{Code: errcode.Invalid}
 	}
 	x.voidIn = m.closedSources(by, fsmpb.Verb_RECEIVE, x)
 	options, err := m.optionRecords(by, q, x, r.Wait)
@@ -248,10 +250,10 @@ func (m *model) beginWait(by *modelCaller, q *modelQueue, x *modelMessage, r *fs
 	case x.mustRollBack():
 		m.rollBack(q, x)
 		return nil
-	case err.GetCode() == CodeJobStopped:
+	case err.GetCode() == errcode.JobStopped:
 		m.endStopped(q, x)
 		return nil
-	case err.GetCode() == CodeQueueFull && r.Wait.Postpone:
+	case err.GetCode() == errcode.QueueFull && r.Wait.Postpone:
 		m.postpone(q, x, r.Wait.Rollback.OnRollback.Queue)
 		return nil
 	case err != nil:
@@ -270,7 +272,7 @@ func (m *model) beginWait(by *modelCaller, q *modelQueue, x *modelMessage, r *fs
 	m.note("a new signal wins against a stop", hasCome && stops)
 	if w.kind == callEntry && !stops {
 		err := m.call(by, q, x, r.Wait)
-		if err.GetCode() == CodeQueueFull && r.Wait.Postpone {
+		if err.GetCode() == errcode.QueueFull && r.Wait.Postpone {
 			m.postpone(q, x, r.Wait.Queue)
 			return nil
 		}
@@ -304,7 +306,7 @@ func (m *model) beginWait(by *modelCaller, q *modelQueue, x *modelMessage, r *fs
 	case w.deadlineMS != 0:
 		m.hold(q, x, "delayed", w.deadlineMS-m.now)
 	case w.endless:
-		m.hold(q, x, "delayed", untilLeaseEnds)
+		m.hold(q, x, "delayed", jobstate.UntilLeaseEnds)
 	case *r.DelayS == 0:
 		m.timeOut(x)
 		m.wakeJob(q, x, m.now)
@@ -345,7 +347,7 @@ func (m *model) waitDue(q *modelQueue, x *modelMessage) (children int) {
 		m.interruptCall(q, x)
 		return len(x.ties) + m.withdrawn
 	case x.wait.endless:
-		m.hold(q, x, "delayed", untilLeaseEnds)
+		m.hold(q, x, "delayed", jobstate.UntilLeaseEnds)
 	default:
 		m.timeOut(x)
 		m.wakeJob(q, x, x.atMS)

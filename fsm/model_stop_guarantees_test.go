@@ -64,7 +64,7 @@ func (w *stopWitness) stop() {
 	w.asked = true
 }
 
-// beginRun receives the job and checks its records. It returns nil if the job is not ready.
+// BeginRun receives the job and checks its records. It returns nil if the job is not ready.
 func (w *stopWitness) beginRun() *fsmpb.Receipt {
 	r, d := w.takeAsNewWorker("q")
 	if d == nil {

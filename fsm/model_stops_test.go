@@ -5,7 +5,10 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/codec"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
 )
 
 // These are the rules for stops, the timeouts of calls, and restarts.
@@ -32,13 +35,13 @@ func (x *modelMessage) shownStop() *fsmpb.Stop {
 	return &fsmpb.Stop{Reason: x.stop.reason, By: x.stop.by, Recorded: x.has(stopEntry)}
 }
 
-// deadlineMS returns when the call of a job times out, or 0.
+// DeadlineMS returns when the call of a job times out, or 0.
 func (x *modelMessage) deadlineMS() int64 { return cmp.Or(x.wait, &modelWait{}).deadlineMS }
 
 // stopMessage applies the request of a client, and reports whether it has succeeded.
 func (m *model) stopMessage(by *modelCaller, named *modelQueue, c *fsmpb.SignalMessage) (*fsmpb.Result, bool) {
 	if len(c.Value) > 256 || c.Job.GetNumber() == 0 && c.Job.GetKey() == "" {
-		return coded(CodeInvalid), false
+		return coded(errcode.Invalid), false
 	}
 	if err := by.lacks(fsmpb.Verb_MANAGE, c.Queue); err != nil && c.Force {
 		return err, false
@@ -59,18 +62,18 @@ func (m *model) stopMessage(by *modelCaller, named *modelQueue, c *fsmpb.SignalM
 		return err, false
 	}
 	if !c.Force && m.resistsStop(q, x) {
-		return coded(CodeCompensationsHeld), false
+		return coded(errcode.CompensationsHeld), false
 	}
 	if c.Force && x.commits() {
 		m.note("force cannot stop a commit that may go on", x.place != "dead")
 		if x.place != "dead" {
-			return coded(CodeNotDead), false
+			return coded(errcode.NotDead), false
 		}
 		m.note("force rolls back a commit", true)
 		x.commit().VoidMs = m.now
 	}
 	if m.comesTooLate(q, x, c) {
-		return coded(CodeStopTooLate), false
+		return coded(errcode.StopTooLate), false
 	}
 	x.shielded = false
 	m.adviseStop(x)
@@ -83,7 +86,7 @@ func (m *model) stopMessage(by *modelCaller, named *modelQueue, c *fsmpb.SignalM
 
 // resistsStop reports whether a job is a compensation, which only a forced stop reaches.
 func (m *model) resistsStop(q *modelQueue, x *modelMessage) bool {
-	return x.kept && !x.isFinished() && contentOf(x.content).Compensates != nil
+	return x.kept && !x.isFinished() && codec.ContentOf(x.content).Compensates != nil
 }
 
 // comesTooLate reports whether a stop is rejected because of a commit that it cannot withdraw.
@@ -95,8 +98,8 @@ func (m *model) comesTooLate(q *modelQueue, x *modelMessage, c *fsmpb.SignalMess
 }
 
 func (m *model) adviseStop(x *modelMessage) {
-	m.advise(x.has(stopEntry), WarnAlreadyStopped, x.newest(stopEntry, "").GetName())
-	m.advise(!x.has(stopEntry) && x.commit() != nil, WarnStopAfterCommit, x.commit().GetName())
+	m.advise(x.has(stopEntry), errcode.WarnAlreadyStopped, x.newest(stopEntry, "").GetName())
+	m.advise(!x.has(stopEntry) && x.commit() != nil, errcode.WarnStopAfterCommit, x.commit().GetName())
 }
 
 // stopForTask is one job of a bulk stop, which needs the permissions of a stop by ID.
@@ -108,7 +111,7 @@ func (m *model) stopForTask(q *modelQueue, x *modelMessage, t *fsmpb.Task) (code
 		return "busy"
 	case m.comesTooLate(q, x, t.Create.Stop):
 		m.note("a bulk stop skips a commit", true)
-		return CodeStopTooLate
+		return errcode.StopTooLate
 	}
 	x.shielded = false
 	m.adviseStop(x)
@@ -213,7 +216,7 @@ func (m *model) interruptCall(q *modelQueue, x *modelMessage) {
 		m.hold(q, x, "delayed", w.deadlineMS-m.now)
 	} else {
 		w.timedOut, w.deadlineMS = w.timedOut || w.deadlineMS != 0, 0
-		m.hold(q, x, "delayed", untilLeaseEnds)
+		m.hold(q, x, "delayed", jobstate.UntilLeaseEnds)
 	}
 	ends, reason, by := w.timedOut, "timeout", ""
 	if !w.timedOut && x.stop != nil {
@@ -282,7 +285,7 @@ func (m *model) release(parent *modelMessage, number uint64) {
 
 // beginAgain applies the restart of a worker, or changes nothing.
 func (m *model) beginAgain(by *modelCaller, q *modelQueue, x *modelMessage, r *fsmpb.Restart) *fsmpb.Error {
-	content, limit := contentOf(x.content), int(q.settings.MaxMessageBytes)
+	content, limit := codec.ContentOf(x.content), int(q.settings.MaxMessageBytes)
 	content.Body = r.Body
 	content.Attributes = withMeta(content.Attributes, r.Meta)
 	switch {
@@ -293,7 +296,7 @@ func (m *model) beginAgain(by *modelCaller, q *modelQueue, x *modelMessage, r *f
 		m.wakeStopped(q, x, fsmpb.StepKind_RESTART, "restart")
 		return nil
 	case limit > 0 && ContentBytes(content) > limit:
-		return &fsmpb.Error{Code: CodeMessageTooLong}
+		return &fsmpb.Error{Code: errcode.MessageTooLong}
 	case r.Unreported && x.hasSeenSends():
 		return &fsmpb.Error{Code: invalidStep}
 	}
@@ -317,7 +320,7 @@ func (m *model) beginAgain(by *modelCaller, q *modelQueue, x *modelMessage, r *f
 	m.mayStall(q)
 	m.endRun(q, x)
 	late := x.late
-	x.lostInput = x.lostInput || x.hasSends() || contentOf(x.content).Body != r.Body
+	x.lostInput = x.lostInput || x.hasSends() || codec.ContentOf(x.content).Body != r.Body
 	x.misfits = false
 	m.forgetTurn(x)
 	for _, e := range unread {

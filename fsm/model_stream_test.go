@@ -12,7 +12,9 @@ import (
 	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
 
+	"github.com/fastqueue/fastqueue/fsm/access"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
@@ -50,7 +52,7 @@ func (s *speaker) merged(t *rapid.T, queue string) *fsmpb.Command {
 			case 4, 20:
 				o.TimeMs += one(t, "from now", []int64{-600_000, 700_000, -599_000, 600_000})
 			case 21: // the next number is near the end of the window
-				l.next = max(l.next, part.LowestOpen+MaxOpenNumbers-1)
+				l.next = max(l.next, part.LowestOpen+limits.MaxOpenNumbers-1)
 			}
 			if l.said[queue] = append(l.said[queue], o); draw(t, "lost", 0, 3) < 3 {
 				part.Operations = append(part.Operations, o)
@@ -167,7 +169,7 @@ func queueContents(f *FSM) string {
 	lower, upper := store.Queues()
 	f.store.Scan(lower, upper, func(key, value []byte) bool {
 		q := &fsmpb.Queue{}
-		if f.state.decode(key, value, q); q.Steps != nil {
+		if f.state.Decode(key, value, q); q.Steps != nil {
 			q.Steps.ChildList, q.Steps.ParentList = 0, 0
 		}
 		lines = append(lines, fmt.Sprintf("%q %x\n", key, encode(q)))
@@ -191,7 +193,7 @@ func (m *model) wantClientUses(t *rapid.T, f *FSM) {
 func (m *model) wantLeases(t *rapid.T, f *FSM, receipts []*fsmpb.Receipt) {
 	v := f.View()
 	defer v.Close()
-	admin := &caller{can: []*fsmpb.Right{{Verb: fsmpb.Verb_ADMIN}}}
+	admin := &access.Caller{Can: []*fsmpb.Right{{Verb: fsmpb.Verb_ADMIN}}}
 	receipts = receipts[max(0, len(receipts)-100):]
 	for name, q := range m.queues {
 		var want, interrupted []uint32
@@ -202,7 +204,7 @@ func (m *model) wantLeases(t *rapid.T, f *FSM, receipts []*fsmpb.Receipt) {
 				interrupted = append(interrupted, uint32(i))
 			}
 		}
-		got := v.checkLeases(admin, &fsmpb.CheckLeases{Queue: name, Receipts: receipts})
+		got := v.CheckLeases(admin, &fsmpb.CheckLeases{Queue: name, Receipts: receipts})
 		if l := got.GetLostLeases(); !slices.Equal(l.GetPositions(), want) || !slices.Equal(l.GetInterrupt(), interrupted) {
 			t.Fatalf("%v in queue %s get %v; in the model, %v are lost and %v interrupted", receipts, name, got, want, interrupted)
 		}

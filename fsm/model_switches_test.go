@@ -7,7 +7,11 @@ import (
 	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/codec"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // modelSwitches is what a queue must know for its retention and its limits.
@@ -48,19 +52,19 @@ func (r modelRate) used(now int64) (n int) {
 // invalid returns an error code if the queue does not accept a message.
 func (q *modelQueue) invalid(n *fsmpb.NewMessage) string {
 	switch {
-	case q.isLimiter(), q.isTopic() && (n.IfExists != byWindow || n.GetKeepS() > 0 || n.Set != ""):
-		return CodeInvalid
+	case q.isLimiter(), q.isTopic() && (n.IfExists != jobstate.ByWindow || n.GetKeepS() > 0 || n.Set != ""):
+		return errcode.Invalid
 	case q.settings.Fifo != 0 && (n.Group == "" || n.Priority != 0 || n.DelayS != nil):
-		return CodeInvalid
+		return errcode.Invalid
 	case n.IfExists > sendAsSignal, n.IfExists >= sendOnce && !n.NeedsLevel_4,
 		n.IfExists != fsmpb.IfExists_BY_WINDOW && q.keyOf(n) == "",
 		q.settings.Fifo != 0 && isReplacement(n):
-		return CodeInvalid
-	case q.settings.MaxMessageBytes > 0 && min(len(n.Content), ContentBytes(contentOf(n.Content))) > int(q.settings.MaxMessageBytes),
-		n.IfExists == sendAsSignal && len(contentOf(n.Content).Body) > 256<<10:
-		return CodeMessageTooLong
+		return errcode.Invalid
+	case q.settings.MaxMessageBytes > 0 && min(len(n.Content), ContentBytes(codec.ContentOf(n.Content))) > int(q.settings.MaxMessageBytes),
+		n.IfExists == sendAsSignal && len(codec.ContentOf(n.Content).Body) > 256<<10:
+		return errcode.MessageTooLong
 	case q.settings.RetentionS > 0 && n.GetDelayS() >= q.settings.RetentionS:
-		return CodeInvalid
+		return errcode.Invalid
 	}
 	return ""
 }
@@ -70,7 +74,7 @@ func (m *model) unsendable(q *modelQueue, n *fsmpb.NewMessage) string {
 	if code := q.invalid(n); code != "" || q.settings.RetentionS == 0 || q.waitForOlder(m.now) < int64(q.settings.RetentionS)*1000 {
 		return code
 	}
-	return CodeInvalid
+	return errcode.Invalid
 }
 
 // room returns how many messages the next receive can get if they are ready and the rates allow it.
@@ -78,7 +82,7 @@ func (m *model) room(q *modelQueue) int {
 	if q.settings.Paused != 0 || q.pause != nil || q.waitsForTargets() || m.paused || q.draining != nil && q.next(nil) == nil {
 		return 0
 	}
-	room := MaxLeasesPerQueue
+	room := limits.MaxLeasesPerQueue
 	if q.settings.MaxLeased > 0 {
 		room = int(q.settings.MaxLeased)
 	}
@@ -93,7 +97,7 @@ func (m *model) allowed(q *modelQueue) int {
 	if q.holdsFrom > 0 {
 		return 0
 	}
-	room := MaxLeasesPerQueue
+	room := limits.MaxLeasesPerQueue
 	if rate := int(q.settings.MaxPerSecond); rate > 0 {
 		room = min(room, rate-q.switches.rate.used(m.now))
 	}
@@ -201,7 +205,7 @@ func (m *model) outlive(q *modelQueue, x *modelMessage) {
 func contradicts(s *fsmpb.QueueSettings) string {
 	if s.RetentionS > 0 && s.DelayS >= s.RetentionS || s.Topic != 0 && !fitsTopic(s) || s.Limiter != 0 && !fitsLimiter(s) ||
 		s.OnDead != "" && s.DeadLetterQueue != "" {
-		return CodeInvalid
+		return errcode.Invalid
 	}
 	return ""
 }

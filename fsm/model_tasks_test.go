@@ -8,7 +8,10 @@ import (
 	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/codec"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
@@ -38,17 +41,17 @@ func (m *model) activeTask(q *modelQueue) *fsmpb.Task {
 func (m *model) createTask(by *modelCaller, q *modelQueue, c *fsmpb.CreateTask) *fsmpb.Result {
 	switch {
 	case c.Return.GetQueue() != "" && m.queues[c.Return.Queue] == nil:
-		return coded(CodeQueueNotFound)
+		return coded(errcode.QueueNotFound)
 	case c.Return.GetQueue() != "" && !q.canMoveTo(m.queues[c.Return.Queue]):
-		return coded(CodeInvalid)
+		return coded(errcode.Invalid)
 	case (c.Return != nil || c.Stop != nil) && (c.Filter.GetState() > fsmpb.MessageState_DEAD) != c.Return.GetRerun():
-		return coded(CodeInvalid)
+		return coded(errcode.Invalid)
 	case c.Return.GetRerun() && c.Filter.GetState() == fsmpb.MessageState_FINISHED:
-		return coded(CodeInvalid)
+		return coded(errcode.Invalid)
 	case c.Stop != nil && (c.Return != nil || len(c.Stop.Value) > 256):
-		return coded(CodeInvalid)
+		return coded(errcode.Invalid)
 	case m.activeTask(q) != nil:
-		return coded(CodeTaskRunning)
+		return coded(errcode.TaskRunning)
 	}
 	t := &fsmpb.Task{Id: m.newID(), Create: proto.CloneOf(c), Queue: q.id, CreatedMs: m.now, CreatedBy: by.name, End: m.sent + 1, SelfRegistered: q.selfRegistered}
 	t.Set = m.idOfSet(c.Filter.GetSet())
@@ -66,7 +69,7 @@ func (m *model) createTask(by *modelCaller, q *modelQueue, c *fsmpb.CreateTask) 
 func (m *model) taskOf(by *modelCaller, id uint64) (*fsmpb.Task, *fsmpb.Result) {
 	t := m.task(id)
 	if t == nil || by.lacksOn(fsmpb.Verb_LOOK, t.Create.Queue, t.SelfRegistered) != nil {
-		return nil, coded(CodeTaskNotFound)
+		return nil, coded(errcode.TaskNotFound)
 	}
 	return t, by.lacks(fsmpb.Verb_MANAGE, t.Create.Queue)
 }
@@ -77,7 +80,7 @@ func (m *model) updateTask(by *modelCaller, c *fsmpb.UpdateTask) *fsmpb.Result {
 	case err != nil:
 		return err
 	case t.EndedMs != 0:
-		return coded(CodeTaskEnded)
+		return coded(errcode.TaskEnded)
 	}
 	if c.Paused != nil {
 		t.Status = map[bool]fsmpb.TaskStatus{true: fsmpb.TaskStatus_PAUSED, false: fsmpb.TaskStatus_RUNNING}[*c.Paused]
@@ -140,14 +143,14 @@ func (m *model) stepTask(c *fsmpb.StepTask) *fsmpb.Result {
 		if code == "busy" {
 			break
 		}
-		if code == CodeQueueFull && t.Create.Return.GetRerun() {
+		if code == errcode.QueueFull && t.Create.Return.GetRerun() {
 			m.note("a rerun pauses", true)
 			t.Status, t.Error = fsmpb.TaskStatus_PAUSED, &fsmpb.Error{Code: code}
 			break
 		}
-		if (code == CodeQueueNotFound || code == CodeInvalid) || t.Create.MustMove && code == CodeQueueFull {
+		if (code == errcode.QueueNotFound || code == errcode.Invalid) || t.Create.MustMove && code == errcode.QueueFull {
 			t.Error = &fsmpb.Error{Code: code}
-		} else if code == CodeForbidden {
+		} else if code == errcode.Forbidden {
 			t.Error = t.CannotMoveSteps
 		}
 		if t.Error != nil {
@@ -156,9 +159,9 @@ func (m *model) stepTask(c *fsmpb.StepTask) *fsmpb.Result {
 		}
 		handled++
 		t.Position = number
-		if code == CodeMessageNotFound && t.Create.Return.GetRerun() {
-			m.note(WarnRerunTooLate, true)
-			t.Warning, t.Warned = cmp.Or(t.Warning, &fsmpb.Warning{Code: WarnRerunTooLate}), t.Warned+1
+		if code == errcode.MessageNotFound && t.Create.Return.GetRerun() {
+			m.note(errcode.WarnRerunTooLate, true)
+			t.Warning, t.Warned = cmp.Or(t.Warning, &fsmpb.Warning{Code: errcode.WarnRerunTooLate}), t.Warned+1
 		}
 		if code != "" {
 			t.Skipped++
@@ -183,10 +186,10 @@ func (m *model) handle(q *modelQueue, x *modelMessage, t *fsmpb.Task) (code stri
 	c := t.Create
 	switch {
 	case x == nil || !x.hasState(c.Filter), !slices.Contains(q.peek(c.Filter, t.Set), x.number):
-		return CodeMessageNotFound
+		return errcode.MessageNotFound
 	case c.Stop != nil && m.resistsStop(q, x):
-		t.Warning, t.Warned = cmp.Or(t.Warning, &fsmpb.Warning{Code: WarnCompensationSpared}), t.Warned+1
-		return CodeCompensationsHeld
+		t.Warning, t.Warned = cmp.Or(t.Warning, &fsmpb.Warning{Code: errcode.WarnCompensationSpared}), t.Warned+1
+		return errcode.CompensationsHeld
 	case c.Stop != nil:
 		return m.stopForTask(q, x, t)
 	case c.Return.GetRerun():
@@ -194,7 +197,7 @@ func (m *model) handle(q *modelQueue, x *modelMessage, t *fsmpb.Task) (code stri
 			return "skipped"
 		}
 		code = m.rerun(&modelCaller{can: t.Can, queues: m.queues}, q, &fsmpb.Receipt{Number: x.number}).Error.GetCode()
-		if code == CodeInvalid || code == CodeForbidden {
+		if code == errcode.Invalid || code == errcode.Forbidden {
 			return "skipped"
 		}
 		return code
@@ -203,30 +206,30 @@ func (m *model) handle(q *modelQueue, x *modelMessage, t *fsmpb.Task) (code stri
 		return ""
 	case c.Return == nil && m.resistsDelete(x, nil, c.Cancel):
 		m.note("a task skips a job with compensations", true)
-		t.Warning, t.Warned = cmp.Or(t.Warning, &fsmpb.Warning{Code: WarnCompensationsHeld}), t.Warned+1
-		return CodeCompensationsHeld
-	case c.Return == nil && !c.Cancel.GetForce() && x.kept && contentOf(x.content).Compensates != nil:
-		m.note(WarnCompensationSpared, true)
-		t.Warning, t.Warned = cmp.Or(t.Warning, &fsmpb.Warning{Code: WarnCompensationSpared}), t.Warned+1
-		return CodeCompensationsHeld
+		t.Warning, t.Warned = cmp.Or(t.Warning, &fsmpb.Warning{Code: errcode.WarnCompensationsHeld}), t.Warned+1
+		return errcode.CompensationsHeld
+	case c.Return == nil && !c.Cancel.GetForce() && x.kept && codec.ContentOf(x.content).Compensates != nil:
+		m.note(errcode.WarnCompensationSpared, true)
+		t.Warning, t.Warned = cmp.Or(t.Warning, &fsmpb.Warning{Code: errcode.WarnCompensationSpared}), t.Warned+1
+		return errcode.CompensationsHeld
 	case c.Return == nil:
 		m.cancel(q, x, c.Cancel, "")
 		return ""
 	case x.needsForce && !c.Return.Force:
-		m.note(WarnCompensationInDoubt, true)
-		t.Warning, t.Warned = cmp.Or(t.Warning, &fsmpb.Warning{Code: WarnCompensationInDoubt}), t.Warned+1
-		return CodeCompensationsHeld
+		m.note(errcode.WarnCompensationInDoubt, true)
+		t.Warning, t.Warned = cmp.Or(t.Warning, &fsmpb.Warning{Code: errcode.WarnCompensationInDoubt}), t.Warned+1
+		return errcode.CompensationsHeld
 	case (x.wait != nil && !m.extendsWait(x, c) || x.waitsFor != 0 || x.awaitsKey()) && c.Return.Queue == "" && !c.Return.Dead:
 		return jobWaits
 	}
 	if c.MustMove && c.Return.Queue == "" && !c.Return.Dead && !q.canPassTo(m.queues[x.source]) {
-		return CodeQueueNotFound
+		return errcode.QueueNotFound
 	}
 	if m.isTaken(q, c.Return.Queue, t.CreatedMs) {
-		return CodeQueueNotFound
+		return errcode.QueueNotFound
 	}
 	if t.CannotMoveSteps != nil && m.bringsSteps(q, x, c.Return.Queue) {
-		return CodeForbidden
+		return errcode.Forbidden
 	}
 	r := proto.CloneOf(c.Return)
 	r.Receipt = &fsmpb.Receipt{Number: x.number}
@@ -237,9 +240,9 @@ func (m *model) handle(q *modelQueue, x *modelMessage, t *fsmpb.Task) (code stri
 	m.metRival = false
 	returned := m.returnOne(by, q, r)
 	if m.metRival {
-		t.Warning, t.Warned = cmp.Or(t.Warning, &fsmpb.Warning{Code: WarnKeyTaken}), t.Warned+1
+		t.Warning, t.Warned = cmp.Or(t.Warning, &fsmpb.Warning{Code: errcode.WarnKeyTaken}), t.Warned+1
 	}
-	if returned.Error.GetCode() == CodeForbidden {
+	if returned.Error.GetCode() == errcode.Forbidden {
 		return "skipped"
 	}
 	m.warnings = returned.Warnings
@@ -348,7 +351,7 @@ func (s *speaker) newTask(t *rapid.T, queue string) *fsmpb.CreateTask {
 	} else {
 		c.Cancel = s.cancelOptions(t)
 	}
-	if rarely(t, "rerun", 4) || c.Filter.GetState() > dead && rarely(t, "rerun finished jobs", 2) {
+	if rarely(t, "rerun", 4) || c.Filter.GetState() > jobstate.Dead && rarely(t, "rerun finished jobs", 2) {
 		c.Return, c.Cancel, c.MustMove = &fsmpb.MessageReturn{Rerun: true}, nil, false
 	} else if rarely(t, "stop", 4) {
 		c.Stop, c.Cancel, c.MustMove = s.bulkStop(t), nil, false

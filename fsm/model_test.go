@@ -6,7 +6,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/setting"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
@@ -131,8 +133,8 @@ type modelMessage struct {
 	key         string
 	seenVersion string // of the last peek that has shown it
 	sentMS      int64
-	readyMS     int64  // from when its age counts; 0: from sentMS
-	diedMS      int64  // when it moved here from a FIFO queue in which it died; 0: its retention counts from sentMS
+	readyMS     int64  // from when its age counts; 0: from SentMS
+	diedMS      int64  // when it moved here from a FIFO queue in which it died; 0: its retention counts from SentMS
 	outlived    bool   // the retention from diedMS has ended, but it never expires
 	atMS        int64  // when it leaves its place, or when it died; 0 while ready
 	deliveries  uint32 // all receives
@@ -339,20 +341,20 @@ func (q *modelQueue) count(place string) (n uint64) {
 
 func (m *model) createQueue(by *modelCaller, name string, settings *fsmpb.QueueSettings) *fsmpb.Result {
 	if m.queues[name] != nil {
-		return coded(CodeQueueExists)
+		return coded(errcode.QueueExists)
 	}
 	selfRegistered := by.lacksByName(fsmpb.Verb_MANAGE, name) != nil
 	if m.hasOtherOrigin(selfRegistered, settings.DeadLetterQueue, settings.OnDead) || m.cannotDieIn(name, settings.DeadLetterQueue, settings.Fifo) {
-		return coded(CodeInvalid)
+		return coded(errcode.Invalid)
 	}
 	if err := m.cannotNotify(by, name, settings.OnDead, settings.Fifo); err != nil {
 		return err
 	}
 	if m.hasAllObjects(name, false) {
-		return coded(CodeLimitReached)
+		return coded(errcode.LimitReached)
 	}
 	if settings.Fifo == 0 && settings.DeduplicateContent+settings.DeduplicatePerGroup > 0 {
-		return coded(CodeInvalid)
+		return coded(errcode.Invalid)
 	}
 	if err := cmp.Or(m.cannotSubscribe(by, nil, settings), m.cannotJoin(by, "", settings)); err != nil {
 		return err
@@ -371,20 +373,20 @@ func (m *model) createQueue(by *modelCaller, name string, settings *fsmpb.QueueS
 func (m *model) updateQueue(by *modelCaller, c *fsmpb.UpdateQueue) *fsmpb.Result {
 	q := m.queues[c.Name]
 	if m.hasOtherOrigin(q.selfRegistered, c.GetDeadLetterQueue(), c.GetOnDead()) || m.cannotDieIn(c.Name, c.GetDeadLetterQueue(), q.settings.Fifo) {
-		return coded(CodeInvalid)
+		return coded(errcode.Invalid)
 	}
 	if err := m.cannotNotify(by, c.Name, c.GetOnDead(), q.settings.Fifo); err != nil {
 		return err
 	}
 	if q.settings.Fifo == 0 && c.GetDeduplicateContent()+c.GetDeduplicatePerGroup() > 0 {
-		return coded(CodeInvalid)
+		return coded(errcode.Invalid)
 	}
-	next := updated(q.settings, c)
+	next := setting.Updated(q.settings, c)
 	if err := cmp.Or(m.cannotSubscribe(by, q.settings.Topics, next), m.cannotJoin(by, q.settings.LimitedBy, next)); err != nil {
 		return err
 	}
 	if len(c.RemoveSubscribers) > 0 && !q.isTopic() {
-		return coded(CodeInvalid)
+		return coded(errcode.Invalid)
 	}
 	m.setLimiter(q, next.LimitedBy)
 	m.updateSwitches(q, c)

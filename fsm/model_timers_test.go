@@ -7,6 +7,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
@@ -63,7 +64,7 @@ func (s *speaker) crowdCommands(t *rapid.T, queue string, sets []string) (comman
 		}
 		return append(commands, limit(unlimited))
 	case "receive":
-		all := receive(queue, MaxReceive)
+		all := receive(queue, limits.MaxReceive)
 		all.GetReceiveMessage().AttemptId = one(t, "attempt ID", []string{"", "r1"})
 		return []*fsmpb.Command{all}
 	case "purge":

@@ -7,6 +7,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
 )
 
 func (s *speaker) topics(t *rapid.T) []string {
@@ -52,7 +53,7 @@ func (c *comparison) publishJobs(t *rapid.T) {
 func (s *speaker) published(t *rapid.T, topic string) *fsmpb.NewMessage {
 	m := s.message(t, topic, one(t, "content", [][]byte{fmt.Appendf(nil, "at %d", s.now), []byte("same"), bytes.Repeat([]byte("large"), 300)}))
 	if draw(t, "with other options", 0, 9) < 9 {
-		m.IfExists, m.KeepS, m.Set = byWindow, nil, ""
+		m.IfExists, m.KeepS, m.Set = jobstate.ByWindow, nil, ""
 	}
 	return m
 }

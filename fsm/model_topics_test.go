@@ -9,7 +9,10 @@ import (
 	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
+	"github.com/fastqueue/fastqueue/fsm/setting"
 )
 
 const (
@@ -52,9 +55,9 @@ func fitsTopic(s *fsmpb.QueueSettings) bool {
 }
 
 func hasOnlyDefaults(rest *fsmpb.QueueSettings) bool {
-	for _, setting := range QueueSettings {
-		if setting.Of(rest) == setting.Default {
-			setting.Put(rest, 0)
+	for _, option := range setting.All {
+		if option.Of(rest) == option.Default {
+			option.Put(rest, 0)
 		}
 	}
 	return proto.Size(rest) == 0
@@ -71,15 +74,15 @@ func (m *model) cannotSubscribe(by *modelCaller, before []string, next *fsmpb.Qu
 		case by.lacks(fsmpb.Verb_RECEIVE, name) != nil:
 			return by.lacks(fsmpb.Verb_RECEIVE, name)
 		case topic == nil:
-			return coded(CodeQueueNotFound)
+			return coded(errcode.QueueNotFound)
 		case !topic.isTopic(), by.distrusts(topic), topic.settings.Fifo != next.Fifo:
-			return coded(CodeInvalid)
+			return coded(errcode.Invalid)
 		case next.DeleteWhenIdleS == 0 && by.lacks(fsmpb.Verb_MANAGE, name) == nil:
 			if len(m.blockers(topic)) >= m.budget.subscribers || len(m.subscribers(topic)) >= 2*m.budget.subscribers {
-				return coded(CodeLimitReached)
+				return coded(errcode.LimitReached)
 			}
 		case len(m.subscribers(topic)) >= m.budget.subscribers:
-			return coded(CodeLimitReached)
+			return coded(errcode.LimitReached)
 		}
 	}
 	return nil
@@ -132,7 +135,7 @@ func (m *model) publish(by *modelCaller, topic *modelQueue, messages []*fsmpb.Ne
 			continue
 		}
 		if code == "" && !isFollowUp && (m.quotaRejects(by, topic, n, nil) || slices.ContainsFunc(subscribers, isFull)) {
-			code = CodeQueueFull
+			code = errcode.QueueFull
 		}
 		if code != "" {
 			result.Exceptions = append(result.Exceptions, &fsmpb.SendException{Index: uint32(i), Error: &fsmpb.Error{Code: code}})
@@ -155,7 +158,7 @@ func (m *model) copiesBytes(topic *modelQueue, n *fsmpb.NewMessage) int {
 // cannotCopy returns an error code if the copies are too large, or if a blocking subscriber rejects its own.
 func (m *model) cannotCopy(topic *modelQueue, n *fsmpb.NewMessage) (code string) {
 	if m.requiredBytes(topic, n) > m.budget.copiesBytes {
-		return CodeMessageTooLong
+		return errcode.MessageTooLong
 	}
 	for _, q := range m.subscribers(topic) {
 		if m.blocks(q, topic) {
@@ -212,12 +215,12 @@ func (m *model) servedListeners(topic *modelQueue, n *fsmpb.NewMessage, length f
 func (m *model) deleteIdleQueue(id uint64) *fsmpb.Result {
 	for _, q := range m.queues {
 		if q.id == id && (!q.isTemporary() || q.count("leased") > 0) {
-			return coded(CodeQueueInUse)
+			return coded(errcode.QueueInUse)
 		} else if q.id == id {
 			return m.deleteQueue(q)
 		}
 	}
-	return coded(CodeQueueNotFound)
+	return coded(errcode.QueueNotFound)
 }
 
 func (q *modelQueue) topicLines() []string {
@@ -244,7 +247,7 @@ func (m *model) wantTopics(t *rapid.T, f *FSM) {
 			t.Fatalf("%s has {%v}, in the model {%v}", name, got, want)
 		}
 		if q.isTemporary() {
-			temporary[name] = TemporaryQueue{ID: q.id, Idle: MinIdle}
+			temporary[name] = TemporaryQueue{ID: q.id, Idle: limits.MinIdle}
 		}
 		if m.wantNeeds(t, f, name); f.HasLeases(name) != (q.count("leased") > 0) {
 			t.Fatalf("%s has leases: %t, the model counts %d", name, f.HasLeases(name), q.count("leased"))

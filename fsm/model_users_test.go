@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -17,7 +18,7 @@ func (m *model) carryOut(c *fsmpb.Command) *fsmpb.Result {
 		return &fsmpb.Result{}
 	case *fsmpb.Command_InitCluster:
 		if len(m.users) > 0 {
-			return coded(CodeInvalid)
+			return coded(errcode.Invalid)
 		}
 		m.register(op.InitCluster.AdminName, []*fsmpb.Right{{Verb: fsmpb.Verb_ADMIN}})
 		m.member[op.InitCluster.Member.Id], m.level = true, op.InitCluster.Cluster.Level
@@ -25,7 +26,7 @@ func (m *model) carryOut(c *fsmpb.Command) *fsmpb.Result {
 		return &fsmpb.Result{}
 	case *fsmpb.Command_RaiseLevel: // all members of the model support all levels
 		if op.RaiseLevel.Level <= m.level {
-			return coded(CodeInvalid)
+			return coded(errcode.Invalid)
 		}
 		m.level = op.RaiseLevel.Level
 		return &fsmpb.Result{}
@@ -74,7 +75,7 @@ func (m *model) carryOut(c *fsmpb.Command) *fsmpb.Result {
 	}
 	by := m.identify(c.Principal)
 	if by == nil {
-		return coded(CodeUnauthenticated)
+		return coded(errcode.Unauthenticated)
 	}
 	switch op := c.Op.(type) {
 	case *fsmpb.Command_Merged, *fsmpb.Command_MergedSends:
@@ -122,7 +123,7 @@ func (m *model) queueCommand(by *modelCaller, c *fsmpb.Command) *fsmpb.Result {
 	}
 	q := m.queues[named]
 	if q == nil && c.GetCreateQueue() == nil {
-		return coded(CodeQueueNotFound)
+		return coded(errcode.QueueNotFound)
 	}
 	for _, target := range targets {
 		if err := by.lacks(fsmpb.Verb_SEND, target); target != "" && err != nil {
@@ -137,13 +138,13 @@ func (m *model) queueCommand(by *modelCaller, c *fsmpb.Command) *fsmpb.Result {
 	case *fsmpb.Command_DeleteQueue:
 		if (op.DeleteQueue.IfEmpty || op.DeleteQueue.IfUnused) && q.count("ready")+q.count("leased")+q.count("delayed")+q.count("dead") > 0 ||
 			(op.DeleteQueue.IfEmpty || op.DeleteQueue.IfUnused) && len(q.notices) > 0 {
-			return &fsmpb.Result{Error: &fsmpb.Error{Code: CodeQueueNotEmpty}}
+			return &fsmpb.Result{Error: &fsmpb.Error{Code: errcode.QueueNotEmpty}}
 		}
 		if (op.DeleteQueue.IfEmpty || op.DeleteQueue.IfUnused) && len(q.schedules) > 0 {
-			return coded(CodeQueueInUse)
+			return coded(errcode.QueueInUse)
 		}
 		if op.DeleteQueue.IfUnused && m.neededBy(named) != nil || m.neededBy(named).GetSubscribers() > 0 || m.isNeededLimiter(q) {
-			return coded(CodeQueueInUse)
+			return coded(errcode.QueueInUse)
 		}
 		if checked := op.DeleteQueue.CheckedMs; checked != 0 && q.protectedMS > checked {
 			return coded("confirmation_needed")
@@ -256,7 +257,7 @@ func (m *model) registerUser(p *fsmpb.Principal, c *fsmpb.RegisterUser) *fsmpb.R
 		}
 	}
 	if m.users[c.Name] != nil {
-		return coded(CodeUserExists)
+		return coded(errcode.UserExists)
 	}
 	return showUser(m.register(c.Name, c.Can))
 }
@@ -264,7 +265,7 @@ func (m *model) registerUser(p *fsmpb.Principal, c *fsmpb.RegisterUser) *fsmpb.R
 func (m *model) needsAdmin(p *fsmpb.Principal) *fsmpb.Result {
 	by := m.identify(p)
 	if by == nil {
-		return coded(CodeUnauthenticated)
+		return coded(errcode.Unauthenticated)
 	}
 	return by.lacks(fsmpb.Verb_ADMIN, "")
 }
@@ -278,7 +279,7 @@ func showUser(u *fsmpb.User) *fsmpb.Result {
 func (m *model) changePassword(p *fsmpb.Principal) *fsmpb.Result {
 	u := m.user(p)
 	if u == nil {
-		return coded(CodeUserChanged)
+		return coded(errcode.UserChanged)
 	}
 	u.Version++
 	u.Logins = nil
@@ -286,18 +287,18 @@ func (m *model) changePassword(p *fsmpb.Principal) *fsmpb.Result {
 }
 
 func (m *model) deleteUser(p *fsmpb.Principal, c *fsmpb.DeleteUser) *fsmpb.Result {
-	u, missing := m.user(c.User), CodeUserChanged
+	u, missing := m.user(c.User), errcode.UserChanged
 	if c.User == nil {
 		if err := m.needsAdmin(p); err != nil {
 			return err
 		}
-		u, missing = m.users[c.Name], CodeUserNotFound
+		u, missing = m.users[c.Name], errcode.UserNotFound
 	}
 	switch {
 	case u == nil:
 		return coded(missing)
 	case isModelAdmin(u.Can) && m.admins() == 1:
-		return coded(CodeLastAdmin)
+		return coded(errcode.LastAdmin)
 	}
 	m.forget(func(l *modelList) bool { return l.id == u.Id })
 	for _, k := range slices.Clone(m.keys) {
@@ -316,9 +317,9 @@ func (m *model) setRights(by *modelCaller, c *fsmpb.SetRights) *fsmpb.Result {
 	u := m.users[c.Name]
 	switch {
 	case u == nil:
-		return coded(CodeUserNotFound)
+		return coded(errcode.UserNotFound)
 	case !isModelAdmin(c.Can) && isModelAdmin(u.Can) && m.admins() == 1:
-		return coded(CodeLastAdmin)
+		return coded(errcode.LastAdmin)
 	}
 	u.Can = c.Can
 	return showUser(u)

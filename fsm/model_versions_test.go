@@ -5,7 +5,9 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
 )
 
 // sight is what an operator relies on who acts on a job.
@@ -18,7 +20,7 @@ func (x *modelMessage) sight() string {
 	if place == "delayed" && x.wait == nil {
 		place += fmt.Sprint(" since ", x.sinceMS)
 	}
-	committed := x.shownRollback().GetState() == sagaCommitted
+	committed := x.shownRollback().GetState() == jobstate.SagaCommitted
 	return fmt.Sprintln(x.number, place, x.deliveries, x.replacedBy, x.stop != nil, x.shownRollback().GetCommit(), committed, entries)
 }
 
@@ -49,7 +51,7 @@ func (m *model) see(t *rapid.T, x *modelMessage, p *fsmpb.PeekedMessage) {
 func (m *model) unmetCondition(x *modelMessage, version string, onlyFailed bool) string {
 	switch {
 	case version != "" && m.sights[version] != x.sight():
-		return CodeJobChanged
+		return errcode.JobChanged
 	case onlyFailed && !x.isFailure():
 		return "wrong_state"
 	}

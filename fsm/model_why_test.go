@@ -5,7 +5,9 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/fastqueue/fastqueue/fsm/access"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
@@ -61,12 +63,12 @@ func (c *comparison) wantTrueReasons(t *rapid.T, f *FSM, next int) {
 func explainAll(f *FSM, queue string) (_ map[uint64]*fsmpb.WaitReason, hasStops bool) {
 	v := f.View()
 	defer v.Close()
-	by, all := &caller{can: []*fsmpb.Right{{Verb: fsmpb.Verb_RECEIVE, Pattern: queue}}}, map[uint64]*fsmpb.WaitReason{}
-	for _, state := range []fsmpb.MessageState{ready, delayed} {
+	by, all := &access.Caller{Can: []*fsmpb.Right{{Verb: fsmpb.Verb_RECEIVE, Pattern: queue}}}, map[uint64]*fsmpb.WaitReason{}
+	for _, state := range []fsmpb.MessageState{jobstate.Ready, jobstate.Delayed} {
 		list := &fsmpb.PeekMessages{Queue: queue, Filter: &fsmpb.MessageFilter{State: &state}, Limit: 50}
-		for _, m := range v.peek(by, list).GetPeek().GetMessages() {
-			hasStops = hasStops || state == ready && m.Stop != nil
-			all[m.Number] = v.peek(by, &fsmpb.PeekMessages{Queue: queue, Number: m.Number, Explain: true}).GetPeek().GetWhy()
+		for _, m := range v.Peek(by, list).GetPeek().GetMessages() {
+			hasStops = hasStops || state == jobstate.Ready && m.Stop != nil
+			all[m.Number] = v.Peek(by, &fsmpb.PeekMessages{Queue: queue, Number: m.Number, Explain: true}).GetPeek().GetWhy()
 		}
 	}
 	return all, hasStops

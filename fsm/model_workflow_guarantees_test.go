@@ -10,6 +10,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // These tests check guarantees of the setting workflow, without the model.
@@ -49,7 +51,7 @@ func boundChildrenRound(t *rapid.T) {
 		w.pass(one(t, "pause", []int64{0, 300, 4_000}))
 		for _, job := range w.jobs { // parents come before their children
 			w.ended[job.number] = w.ended[job.number] || w.ended[job.parent] && !job.staysDead
-			if got := w.look(job.queue, job.number); (got == nil || got.State > dead) != w.ended[job.number] {
+			if got := w.look(job.queue, job.number); (got == nil || got.State > jobstate.Dead) != w.ended[job.number] {
 				t.Fatalf("%+v is {%v}; it or an ancestor has ended: %t", job, got, w.ended[job.number])
 			}
 		}
@@ -128,7 +130,7 @@ func continuationsRound(t *rapid.T) {
 	var starts []int64
 	wakes := map[uint64]int64{} // when the wait of each job ends
 	for range 60 {
-		priority := one(t, "priority", []int32{0, -MaxPriority, MaxPriority})
+		priority := one(t, "priority", []int32{0, -limits.MaxPriority, limits.MaxPriority})
 		w.apply(sendAll("q", &fsmpb.NewMessage{Group: group, Priority: priority}))
 		w.pass(one(t, "pause", []int64{0, 0, 1_000}))
 		starts = slices.DeleteFunc(starts, func(at int64) bool { return at+int64(w.settings.RatePeriodS)*1000 <= w.now })

@@ -6,6 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -86,7 +87,7 @@ func (m *model) postpone(q *modelQueue, x *modelMessage, target string) {
 		x.postponed++
 		x.receivedMS, x.resumes = 0, m.resumesFirst(q)
 		x.output = "waits for room for its children in " + target
-		m.warn(WarnPostponed, target)
+		m.warn(errcode.WarnPostponed, target)
 	}
 }
 
@@ -95,7 +96,7 @@ func (m *model) setTry(x *modelMessage, c *fsmpb.Try) string {
 	i := slices.IndexFunc(x.tries, func(t *fsmpb.Try) bool { return t.Name == c.Name })
 	switch {
 	case c.Name == "":
-		return CodeInvalid
+		return errcode.Invalid
 	case i < 0 && len(x.tries) == m.budget.steps:
 		return invalidStep
 	case i < 0:

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -31,7 +32,7 @@ func TestEntriesMoveLimitedContents(t *testing.T) {
 			for _, m := range s.apply(&fsmpb.Command{Principal: s.admin, Op: &fsmpb.Command_ReturnMessage{ReturnMessage: all}}).GetReturn().Messages {
 				if m.Error == nil {
 					moved++
-				} else if m.Error.Code != CodeTooManyMoves {
+				} else if m.Error.Code != errcode.TooManyMoves {
 					t.Fatalf("a message was not moved: %v", m.Error)
 				}
 			}

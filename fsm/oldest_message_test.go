@@ -3,19 +3,20 @@ package fsm
 import (
 	"testing"
 
+	"github.com/fastqueue/fastqueue/fsm/query"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
 func TestOldestMessageOfAQueue(t *testing.T) {
 	s := newScenario(t)
 	began := s.now
-	oldest := func(v *View) int64 {
+	oldest := func(v *query.View) int64 {
 		if ms := v.Queue("q").OldestMs; ms != 0 {
 			return ms - began
 		}
 		return -1
 	}
-	var earlier []*View // and what each showed at first
+	var earlier []*query.View // and what each showed at first
 	var shown []int64
 	for _, step := range []struct {
 		commands string
@@ -82,7 +83,7 @@ func TestOldestMessageAgeDoesNotReadContent(t *testing.T) {
 		t.Fatalf("the message was sent at %d, want %d", got, s.now)
 	}
 	b := s.fsm.Store().NewBatch()
-	b.Delete(store.MessageKey(s.fsm.state.queues["q"].rec.Id, 1))
+	b.Delete(store.MessageKey(s.fsm.state.queues["q"].Rec.Id, 1))
 	b.Commit(store.Position{Index: s.fsm.Applied() + 1, Term: 1})
 	if got := age(); got != s.now {
 		t.Errorf("without the content, the message was sent at %d, want %d", got, s.now)

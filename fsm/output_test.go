@@ -9,6 +9,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
@@ -38,7 +40,7 @@ func (w *outputWriter) read(after uint64) (got int) {
 	for after < uint64(len(w.all)) {
 		c := &fsmpb.PeekMessages{Queue: "q", Number: w.receipts[0].Number, OutputAfter: new(after)}
 		chunks := w.fsm.Query(&fsmpb.Query{Principal: w.admin, Op: &fsmpb.Query_PeekMessages{PeekMessages: c}}).GetPeek().GetOutput()
-		if size := (&fsmpb.OutputPage{Chunks: chunks}).SizeVT(); size == 0 || size > MaxOutputWriteBytes+2*outputPageBytes {
+		if size := (&fsmpb.OutputPage{Chunks: chunks}).SizeVT(); size == 0 || size > limits.MaxOutputWriteBytes+2*jobstate.OutputPageBytes {
 			w.t.Fatalf("the response after %d has %d bytes", after, size)
 		}
 		for _, chunk := range chunks {
@@ -58,23 +60,23 @@ func (w *outputWriter) read(after uint64) (got int) {
 func TestOutputKeepsItsNewestText(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct{ most, gap int }{
-		"lines": {300, 0}, "blocks": {40_000, 0}, "largest writes": {MaxOutputWriteBytes, 0}, "gaps": {3_000, 5},
+		"lines": {300, 0}, "blocks": {40_000, 0}, "largest writes": {limits.MaxOutputWriteBytes, 0}, "gaps": {3_000, 5},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			w, random := newOutputWriter(t), rand.New(rand.NewPCG(1, 2))
-			for i := 0; len(w.all) < MaxOutputBytes*3/2; i++ {
+			for i := 0; len(w.all) < limits.MaxOutputBytes*3/2; i++ {
 				end, line := len(w.all), fmt.Sprint(i, "€")
 				text := strings.Repeat(line, 1+random.IntN(c.most/len(line)))
 				if w.write(c.gap, text); w.read(uint64(end)) != len(text) {
 					t.Fatalf("a reader who keeps up has missed a part of write %d", i)
 				}
 			}
-			least := MaxOutputBytes - outputBreakBytes
+			least := limits.MaxOutputBytes - jobstate.OutputBreakBytes
 			if c.gap > 0 {
-				least = MaxOutputBytes * 9 / 10
+				least = limits.MaxOutputBytes * 9 / 10
 			}
-			if kept := w.read(0); kept < least || kept > MaxOutputBytes+outputPageBytes+outputHeadBytes {
+			if kept := w.read(0); kept < least || kept > limits.MaxOutputBytes+jobstate.OutputPageBytes+jobstate.OutputHeadBytes {
 				t.Errorf("the job keeps %d bytes", kept)
 			}
 			for range 20 {
@@ -82,7 +84,7 @@ func TestOutputKeepsItsNewestText(t *testing.T) {
 			}
 			v := w.fsm.View()
 			defer v.Close()
-			if n := v.count(store.LiveOutputs(w.receipts[0].Queue)); n < 30 || n >= 70 {
+			if n := v.Count(store.LiveOutputs(w.receipts[0].Queue)); n < 30 || n >= 70 {
 				t.Errorf("the output has %d records", n)
 			}
 			checkState(t, w.fsm)
@@ -108,8 +110,8 @@ func TestInvalidOutputIsIgnored(t *testing.T) {
 	w := newOutputWriter(t)
 	w.write(0, "a")
 	for _, o := range []*fsmpb.Output{
-		{Offset: 1<<64 - 1, Text: []byte("wraps")}, {Offset: MaxOutputPosition, Text: []byte("x")},
-		{Offset: 1, Text: bytes.Repeat([]byte{0x80}, 2*outputPageBytes)}, {Offset: 1, Text: make([]byte, MaxOutputWriteBytes+1)},
+		{Offset: 1<<64 - 1, Text: []byte("wraps")}, {Offset: limits.MaxOutputPosition, Text: []byte("x")},
+		{Offset: 1, Text: bytes.Repeat([]byte{0x80}, 2*jobstate.OutputPageBytes)}, {Offset: 1, Text: make([]byte, limits.MaxOutputWriteBytes+1)},
 	} {
 		w.save("q", &fsmpb.VisibilityChange{Receipt: w.receipts[0], VisibilityTimeoutS: 30, Output: o})
 	}

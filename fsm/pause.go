@@ -11,24 +11,24 @@ import (
 // A restored cluster begins with a pause by default, so that operators can look at it before jobs run again. It delivers no message, fires no
 // schedule and handles no timer but those of pause_cleanup.go. All other commands work. The pause is no setting of queues or schedules, so its end leaves those as they are.
 
-func (s *state) isPaused() bool { return s.cluster.GetPaused() }
+func (s *state) IsPaused() bool { return s.cluster.GetPaused() }
 
 // room returns how many messages of a queue receives can lease now, if enough are ready and the rates allow it.
 func (s *state) room(q *queue) uint64 {
 	switch {
-	case s.isPaused(), q.isStalled() && !s.deliversInStall(q):
+	case s.IsPaused(), q.IsStalled() && !s.deliversInStall(q):
 		return 0
-	case q.isStalled():
-		return min(1, q.room())
+	case q.IsStalled():
+		return min(1, q.Room())
 	}
-	return q.room()
+	return q.Room()
 }
 
 // nextKeyExpiry returns when the next API key expires. A paused cluster needs a tick then, because queries use the time of the state.
 func (s *state) nextKeyExpiry() int64 {
 	next := int64(math.MaxInt64)
-	for _, k := range s.accounts.keyIDs { // the order does not change the minimum
-		if k.ExpiresMs > s.now {
+	for _, k := range s.accounts.KeyIDs { // the order does not change the minimum
+		if k.ExpiresMs > s.Now {
 			next = min(next, k.ExpiresMs)
 		}
 	}
@@ -37,7 +37,7 @@ func (s *state) nextKeyExpiry() int64 {
 
 // applyPauseCluster begins or ends the pause. Timers that have expired in it are handled from the next entry on.
 func (s *state) applyPauseCluster(c *fsmpb.PauseCluster) *fsmpb.Result {
-	was := s.isPaused()
+	was := s.IsPaused()
 	if was != c.Paused {
 		s.setPaused(c.Paused)
 	}
@@ -45,10 +45,10 @@ func (s *state) applyPauseCluster(c *fsmpb.PauseCluster) *fsmpb.Result {
 }
 
 func (s *state) setPaused(paused bool) {
-	s.cluster.Paused, s.schedules.changed = paused, true
+	s.cluster.Paused, s.schedules.Changed = paused, true
 	s.saveCluster()
 	for _, id := range slices.Sorted(maps.Keys(s.byID)) {
-		if q := s.byID[id]; q.rec.Ready > 0 {
+		if q := s.byID[id]; q.Rec.Ready > 0 {
 			s.touch(q) // publishes what it can deliver, and wakes its long polls
 		}
 	}
@@ -64,6 +64,3 @@ func (s *state) pauseTasks() {
 		}
 	}
 }
-
-// Paused reports whether the whole cluster is paused.
-func (f *reader) Paused() bool { return f.shared.paused.Load() }

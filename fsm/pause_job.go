@@ -5,7 +5,10 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
@@ -18,26 +21,26 @@ import (
 const maxQuietPause = time.Hour
 
 // pauseBy applies the request of a job whose receipt is valid. The latest end wins.
-func (s *state) pauseBy(q *queue, m *message, c *fsmpb.PauseRequest) {
+func (s *state) pauseBy(q *queue, m *jobstate.Message, c *fsmpb.PauseRequest) {
 	length := time.Duration(c.Seconds) * time.Second
-	if length > MaxJobPause {
-		s.warn(WarnPauseShortened)
+	if length > limits.MaxJobPause {
+		s.warn(errcode.WarnPauseShortened)
 	} else if length > maxQuietPause && !c.Group {
-		s.warn(WarnLongPause, strconv.Itoa(int(length.Minutes())))
+		s.warn(errcode.WarnLongPause, strconv.Itoa(int(length.Minutes())))
 	}
-	pause := &fsmpb.JobPause{UntilMs: s.now + min(length, MaxJobPause).Milliseconds(), Job: m.number}
+	pause := &fsmpb.JobPause{UntilMs: s.Now + min(length, limits.MaxJobPause).Milliseconds(), Job: m.Number}
 	if q.isMember() { // all members call the same API
 		q = q.limiter.q
 	}
 	s.touch(q)
 	switch {
 	case length == 0:
-	case c.Group && m.group == "":
+	case c.Group && m.Group == "":
 		s.pausePlain(q, pause)
 	case c.Group:
-		s.pauseGroup(q, hashOfGroup(m.group), pause)
-	case pause.UntilMs > q.rec.Pause.GetUntilMs():
-		q.rec.Pause = pause
+		s.pauseGroup(q, jobstate.HashOfGroup(m.Group), pause)
+	case pause.UntilMs > q.Rec.Pause.GetUntilMs():
+		q.Rec.Pause = pause
 		s.awaitPause(q)
 	}
 }
@@ -45,9 +48,9 @@ func (s *state) pauseBy(q *queue, m *message, c *fsmpb.PauseRequest) {
 // pausePlain pauses the jobs without a group. A limiter has no record of them, so each member gets the pause.
 func (s *state) pausePlain(q *queue, pause *fsmpb.JobPause) {
 	for _, one := range q.selfOrMembers() {
-		if pause.UntilMs > one.rec.PlainPause.GetUntilMs() {
+		if pause.UntilMs > one.Rec.PlainPause.GetUntilMs() {
 			s.touch(one)
-			one.rec.PlainPause = pause
+			one.Rec.PlainPause = pause
 			s.awaitPause(one)
 		}
 	}
@@ -60,18 +63,10 @@ func (q *queue) selfOrMembers() []*queue {
 	return []*queue{q}
 }
 
-// plainReady returns how many ready jobs without a group a queue can deliver.
-func plainReady(q *fsmpb.Queue) uint64 {
-	if q.PlainPause != nil {
-		return 0
-	}
-	return q.Plain.GetReady()
-}
-
 // awaitPause ends the pauses of a queue and of its jobs without a group, or sets the timer for that.
 func (s *state) awaitPause(q *queue) {
-	for _, pause := range [...]**fsmpb.JobPause{&q.rec.Pause, &q.rec.PlainPause} {
-		if until := (*pause).GetUntilMs(); until > s.now {
+	for _, pause := range [...]**fsmpb.JobPause{&q.Rec.Pause, &q.Rec.PlainPause} {
+		if until := (*pause).GetUntilMs(); until > s.Now {
 			s.schedule(q, store.DueRate, until)
 		} else {
 			*pause = nil
@@ -80,10 +75,10 @@ func (s *state) awaitPause(q *queue) {
 }
 
 func (s *state) pauseGroup(q *queue, hash uint64, pause *fsmpb.JobPause) {
-	q.rec.GroupRates = cmp.Or(q.rec.GroupRates, &fsmpb.GroupRates{})
-	r, lifts := cmp.Or(s.groupRate(q, hash), &fsmpb.GroupRate{}), q.rec.GroupRates.Lifts
+	q.Rec.GroupRates = cmp.Or(q.Rec.GroupRates, &fsmpb.GroupRates{})
+	r, lifts := cmp.Or(s.groupRate(q, hash), &fsmpb.GroupRate{}), q.Rec.GroupRates.Lifts
 	if r.Pause == nil {
-		q.rec.GroupRates.Paused++
+		q.Rec.GroupRates.Paused++
 		s.blockGroup(q, hash, &fsmpb.GroupRate{Pause: pause})
 	}
 	if r.Lifts != lifts || pause.UntilMs > r.Pause.GetUntilMs() {
@@ -94,47 +89,47 @@ func (s *state) pauseGroup(q *queue, hash uint64, pause *fsmpb.JobPause) {
 
 // reviewPause ends the pause of a group if its time is over or it was lifted.
 func (s *state) reviewPause(q *queue, hash uint64, r *fsmpb.GroupRate) {
-	if r.Pause != nil && (r.Pause.UntilMs <= s.now || r.Lifts != q.rec.GroupRates.Lifts) {
+	if r.Pause != nil && (r.Pause.UntilMs <= s.Now || r.Lifts != q.Rec.GroupRates.Lifts) {
 		r.Pause, r.Lifts = nil, 0
-		q.rec.GroupRates.Paused--
+		q.Rec.GroupRates.Paused--
 		s.blockGroup(q, hash, r)
 	}
 }
 
 // blockGroup applies a change of the pause or the holders (group_hold.go) of a group.
 func (s *state) blockGroup(q *queue, hash uint64, r *fsmpb.GroupRate) {
-	if g := s.group(q, hash); g.rec.Ready+g.rec.Held > 0 {
-		q.setBlocked(g, g.isBlocked(r))
+	if g := s.group(q, hash); g.Rec.Ready+g.Rec.Held > 0 {
+		q.setBlocked(g, g.IsBlocked(r))
 	}
 }
 
-func (q *queue) setBlocked(g *group, isBlocked bool) {
-	if g.rec.Paused == isBlocked {
+func (q *queue) setBlocked(g *jobstate.Group, isBlocked bool) {
+	if g.Rec.Paused == isBlocked {
 		return
 	}
-	if g.rec.Paused = isBlocked; isBlocked {
-		q.rec.PausedReady += g.rec.Ready
+	if g.Rec.Paused = isBlocked; isBlocked {
+		q.Rec.PausedReady += g.Rec.Ready
 	} else {
-		q.rec.PausedReady -= g.rec.Ready
+		q.Rec.PausedReady -= g.Rec.Ready
 	}
 	q.change(g)
 }
 
 // liftPauses ends all pauses that jobs have asked for. A timer reaches the groups.
 func (s *state) liftPauses(q *queue) {
-	q.rec.Pause = nil
+	q.Rec.Pause = nil
 	for _, one := range q.selfOrMembers() {
-		if one.rec.PlainPause != nil {
+		if one.Rec.PlainPause != nil {
 			s.touch(one)
-			one.rec.PlainPause = nil
+			one.Rec.PlainPause = nil
 		}
 	}
-	if q.rec.GroupRates.GetPaused() > 0 {
-		q.rec.GroupRates.Lifts++
+	if q.Rec.GroupRates.GetPaused() > 0 {
+		q.Rec.GroupRates.Lifts++
 		s.beginReview(q)
 	}
 }
 
 func (q *queue) hasPause() bool {
-	return q.rec.Settings.GetPaused() != 0 || q.rec.Pause != nil || q.rec.PlainPause != nil || q.rec.GroupRates.GetPaused() > 0
+	return q.Rec.Settings.GetPaused() != 0 || q.Rec.Pause != nil || q.Rec.PlainPause != nil || q.Rec.GroupRates.GetPaused() > 0
 }

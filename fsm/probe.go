@@ -3,12 +3,16 @@ package fsm
 import (
 	"slices"
 
+	"github.com/fastqueue/fastqueue/fsm/access"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // A probe is a send whose messages lack their contents. A node proposes one if it expects a
 // rejection. The probe passes through the same checks as the whole send, and gets the same result
-// if that send would store nothing. Otherwise it gets CodeNeedsContent, which neither an idempotency
+// if that send would store nothing. Otherwise it gets errcode.NeedsContent, which neither an idempotency
 // key nor a client's session remembers.
 
 // maxProbeRepeats limits the messages that OmittedContent.repeats adds to one batch.
@@ -18,7 +22,7 @@ const maxProbeRepeats = 10_000
 func OmitContent(n *fsmpb.NewMessage) *fsmpb.NewMessage {
 	omitted := &fsmpb.OmittedContent{Bytes: uint32(len(n.Content))}
 	if n.Group != "" && n.Key == "" { // only FIFO queues deduplicate contents, and they need a group
-		hash := hashOfBody(n)
+		hash := jobstate.HashOfBody(n)
 		omitted.BodyHash = hash[:]
 	}
 	return &fsmpb.NewMessage{
@@ -45,14 +49,14 @@ func OmitContents(c *fsmpb.SendMessage) *fsmpb.SendMessage {
 }
 
 func canShareProbe(a, b *fsmpb.NewMessage) bool {
-	isPlain := func(n *fsmpb.NewMessage) bool { return n.Key == "" && n.Group == "" && n.IfExists == byWindow }
+	isPlain := func(n *fsmpb.NewMessage) bool { return n.Key == "" && n.Group == "" && n.IfExists == jobstate.ByWindow }
 	sameTimes := a.GetDelayS() == b.GetDelayS() && a.GetKeepS() == b.GetKeepS()
 	sameRoom := a.Continues == b.Continues && a.OverflowOwnQueue == b.OverflowOwnQueue
 	return isPlain(a) && isPlain(b) && sameTimes && a.Priority == b.Priority && a.Set == b.Set && sameRoom
 }
 
 // applySendOrProbe gives each message of a probe its own item again, and applies the send.
-func (s *state) applySendOrProbe(by *caller, c *fsmpb.SendMessage) *fsmpb.Result {
+func (s *state) applySendOrProbe(by *access.Caller, c *fsmpb.SendMessage) *fsmpb.Result {
 	if len(c.Messages) == 0 || c.Messages[0].GetOmitted() == nil {
 		return s.applySendMessage(by, c)
 	}
@@ -61,7 +65,7 @@ func (s *state) applySendOrProbe(by *caller, c *fsmpb.SendMessage) *fsmpb.Result
 	for _, n := range c.Messages {
 		repeats += uint64(n.GetOmitted().GetRepeats())
 		if n.GetOmitted() == nil || repeats > maxProbeRepeats {
-			return rejected(CodeInvalid)
+			return errcode.Rejected(errcode.Invalid)
 		}
 		for range 1 + n.Omitted.Repeats {
 			all = append(all, n)
@@ -76,15 +80,17 @@ func (s *state) applySendOrProbe(by *caller, c *fsmpb.SendMessage) *fsmpb.Result
 func (s *state) mayBeTooLong(q *queue, n *fsmpb.NewMessage) bool {
 	size := int64(n.Omitted.Bytes)
 	exceeds := func(q *queue) bool {
-		most := q.rec.Settings.GetMaxMessageBytes()
+		most := q.Rec.Settings.GetMaxMessageBytes()
 		return most > 0 && size > int64(most)
 	}
-	if !q.isTopic() {
-		return exceeds(q) || n.IfExists == fsmpb.IfExists_AS_SIGNAL && size > MaxStepBytes
+	if !q.IsTopic() {
+		return exceeds(q) || n.IfExists == fsmpb.IfExists_AS_SIGNAL && size > limits.MaxStepBytes
 	}
-	all := s.topics.subscribers[q.rec.Name]
+	all := s.topics.subscribers[q.Rec.Name]
 	return exceeds(q) || int64(countBlocking(all))*size > int64(s.budget.copiesBytes) ||
 		slices.ContainsFunc(all, func(one subscriber) bool { return one.Blocking && exceeds(one.q) })
 }
 
-func needsContent() *fsmpb.SendResult { return &fsmpb.SendResult{Error: reject(CodeNeedsContent)} }
+func needsContent() *fsmpb.SendResult {
+	return &fsmpb.SendResult{Error: errcode.Reject(errcode.NeedsContent)}
+}

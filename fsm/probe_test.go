@@ -9,7 +9,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 func TestProbeHasEveryOption(t *testing.T) {
@@ -48,8 +50,8 @@ func TestProbesChangeNoResult(t *testing.T) {
 		}
 	}
 	for _, answer := range []string{
-		CodeNeedsContent, CodeQueueFull, CodeSubscriberFull, CodeForbidden, CodeQueueNotFound, CodeKeyReused,
-		CodeDelayTooLong, CodeSetNotFound, "quota", "duplicate", "replayed", "repeated",
+		errcode.NeedsContent, errcode.QueueFull, errcode.SubscriberFull, errcode.Forbidden, errcode.QueueNotFound, errcode.KeyReused,
+		errcode.DelayTooLong, errcode.SetNotFound, "quota", "duplicate", "replayed", "repeated",
 	} {
 		if seen[answer] == 0 {
 			t.Errorf("no probe has got the answer %s", answer)
@@ -97,7 +99,7 @@ func (w *probeTwins) message(queue string) *fsmpb.NewMessage {
 		n.IfExists, n.NeedsLevel_4 = fsmpb.IfExists(w.rng.IntN(len(fsmpb.IfExists_name))), true
 	}
 	if n.IfExists == fsmpb.IfExists_AS_SIGNAL && w.rarely() {
-		size = MaxStepBytes + 1
+		size = limits.MaxStepBytes + 1
 	}
 	n.Content = encode(&fsmpb.Content{Body: strings.Repeat("x", size)})
 	if (queue == "a.fifo") != w.rarely() {
@@ -130,7 +132,7 @@ func (w *probeTwins) sendBatch() {
 		c.Messages = append(c.Messages, w.message(c.Queue))
 	}
 	got := apply(w.probed, OmitContents(c))
-	if got.GetSend().GetError().GetCode() == CodeNeedsContent {
+	if got.GetSend().GetError().GetCode() == errcode.NeedsContent {
 		got = apply(w.probed, c)
 	}
 	if want := apply(w.whole, c); !proto.Equal(got, want) {
@@ -160,7 +162,7 @@ func (w *probeTwins) sendMerged() {
 	}
 	got := apply(w.probed, probes)
 	w.count(got[0])
-	isOpen := func(r *fsmpb.OperationResult) bool { return r.Error.GetCode() == CodeNeedsContent }
+	isOpen := func(r *fsmpb.OperationResult) bool { return r.Error.GetCode() == errcode.NeedsContent }
 	if i := slices.IndexFunc(got, isOpen); i >= 0 {
 		got = slices.Concat(got[:i], apply(w.probed, operations[i:]))
 	}

@@ -24,7 +24,7 @@ func TestUpdateNeverCountsANeedTwice(t *testing.T) {
 	var reader sync.WaitGroup
 	reader.Go(func() {
 		for q := (&fsmpb.Queue{Name: "q"}); !done.Load(); {
-			if n := s.fsm.shared.needs.Load().of(q); n.GetQueues() != 1 || n.GetSchedules() != 1 {
+			if n := s.fsm.published.Needs.Load().Of(q); n.GetQueues() != 1 || n.GetSchedules() != 1 {
 				t.Errorf("during %q, q is needed by {%v}, want one queue and one schedule", update, n)
 				return
 			}

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"time"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -16,20 +17,18 @@ type TemporaryQueue struct {
 	Idle time.Duration
 }
 
-func (q *queueRecord) isTemporary() bool { return q.rec.Settings.GetDeleteWhenIdleS() > 0 }
-
 func (s *state) listTemporary(q *queue) {
-	if q.isTemporary() {
+	if q.IsTemporary() {
 		s.topics.mu.Lock()
 		defer s.topics.mu.Unlock()
-		s.topics.temporary[q.rec.Name] = TemporaryQueue{q.rec.Id, time.Duration(q.rec.Settings.DeleteWhenIdleS) * time.Second}
+		s.topics.temporary[q.Rec.Name] = TemporaryQueue{q.Rec.Id, time.Duration(q.Rec.Settings.DeleteWhenIdleS) * time.Second}
 	}
 }
 
 func (s *state) unlistTemporary(q *queue) {
 	s.topics.mu.Lock()
 	defer s.topics.mu.Unlock()
-	delete(s.topics.temporary, q.rec.Name)
+	delete(s.topics.temporary, q.Rec.Name)
 }
 
 // applyDeleteIdleQueue deletes a temporary queue, unless a consumer has come since the leader looked.
@@ -37,9 +36,9 @@ func (s *state) applyDeleteIdleQueue(c *fsmpb.DeleteIdleQueue) *fsmpb.Result {
 	q := s.byID[c.Id]
 	switch {
 	case q == nil:
-		return rejected(CodeQueueNotFound)
-	case !q.isTemporary() || q.rec.Leased > 0:
-		return rejected(CodeQueueInUse)
+		return errcode.Rejected(errcode.QueueNotFound)
+	case !q.IsTemporary() || q.Rec.Leased > 0:
+		return errcode.Rejected(errcode.QueueInUse)
 	}
 	s.deleteQueue(q)
 	return &fsmpb.Result{}
@@ -49,7 +48,7 @@ func (s *state) applyDeleteIdleQueue(c *fsmpb.DeleteIdleQueue) *fsmpb.Result {
 // push everything else out of the audit trail.
 func (s *state) isAboutTemporary(r *fsmpb.AuditRecord, c *fsmpb.Command) bool {
 	if q := s.queues[r.Target]; q != nil {
-		return r.OfQueue && q.isTemporary()
+		return r.OfQueue && q.IsTemporary()
 	}
 	return c.GetCreateQueue().GetSettings().GetDeleteWhenIdleS() > 0
 }
@@ -61,6 +60,3 @@ func (f *FSM) TemporaryQueues() map[string]TemporaryQueue {
 	defer t.mu.Unlock()
 	return maps.Clone(t.temporary)
 }
-
-// HasLeases reports whether a queue has leased messages after the last batch.
-func (f *reader) HasLeases(queue string) bool { return f.shared.queue(queue).leases.Load() }

@@ -4,123 +4,58 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync/atomic"
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/codec"
+	"github.com/fastqueue/fastqueue/fsm/internal/queuestate"
+	"github.com/fastqueue/fastqueue/fsm/internal/txn"
+	"github.com/fastqueue/fastqueue/fsm/limits"
+	"github.com/fastqueue/fastqueue/fsm/rights"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
 // A quota limits the queues whose names begin with its prefix, unless they have a longer one. Only
 // its limits are stored, because load finds its usage again. quota_limit.go has its effects.
 
-// Limits of quotas.
-const (
-	MaxQuotas     = 10_000
-	MaxQuotaValue = 1<<53 - 1 // exact in every JSON parser
-)
-
-// quota is the working copy of a quota. Views read its atomic fields.
-type quota struct {
-	rec                     atomic.Pointer[fsmpb.Quota] // never changed, only replaced
-	open, finished, objects atomic.Int64
-	producerSets            int64        // the objects with Set.of_producer
-	scheduleBytes           int64        // the part of open that customer schedules have
-	trimmingUntilMS         atomic.Int64 // not stored, so no result may depend on it
-
-	queues     map[uint64]bool // by ID
-	restricted []uint64        // the IDs of those that are stalled or hold back new jobs
-	wasReached bool            // open jobs had max_bytes after the last command
-	changed    bool            // by the current command
-}
-
-type quotas struct {
-	sorted   []*quota // by prefix; never changed, only replaced
-	byPrefix map[string]*quota
-	byID     map[uint64]*quota
-	changed  []*quota
-}
-
-// of returns the quota for the name of a queue, or nil.
-func (all *quotas) of(name string) *quota {
-	for n := len(name); n > 0 && len(all.byPrefix) > 0; n-- {
-		if t := all.byPrefix[name[:n]]; t != nil {
-			return t
-		}
-	}
-	return nil
-}
-
-// change lets the end of the command look at a quota.
-func (all *quotas) change(t *quota) {
-	if !t.changed {
-		t.changed, all.changed = true, append(all.changed, t)
-	}
-}
-
-// countObjects counts schedules or open sets under the name of their queue.
-func (all *quotas) countObjects(name string, kind need, n int32) {
-	switch t := all.of(name); {
-	case t == nil:
-	case kind == needOfSchedule, kind == needOfSet:
-		t.objects.Add(int64(n))
-	case kind == needOfProducerSet:
-		t.producerSets += int64(n)
-	}
-}
-
-// add caches a record. The caller adds the result to sorted.
-func (all *quotas) add(rec *fsmpb.Quota) *quota {
-	t := &quota{queues: map[uint64]bool{}}
-	t.rec.Store(rec)
-	all.byPrefix[rec.Prefix], all.byID[rec.Id] = t, t
-	return t
-}
-
-// positionOfQuota returns where a prefix is or belongs in a sorted list.
-func positionOfQuota(sorted []*quota, prefix string) (int, bool) {
-	return slices.BinarySearchFunc(sorted, prefix, func(t *quota, prefix string) int {
-		return strings.Compare(t.rec.Load().Prefix, prefix)
-	})
-}
-
 // loadQuotas runs before everything that counts for them is loaded.
-func (s *state) loadQuotas(r scanner) (err error) {
-	s.quotas = &quotas{byPrefix: map[string]*quota{}, byID: map[uint64]*quota{}}
-	s.needs.quotas = s.quotas
+func (s *state) loadQuotas(r txn.Scanner) (err error) {
+	s.quotas = &queuestate.Quotas{ByPrefix: map[string]*queuestate.Quota{}, ByID: map[uint64]*queuestate.Quota{}}
+	s.needs.Quotas = s.quotas
 	lower, upper := store.Quotas()
 	r.Scan(lower, upper, func(key, value []byte) bool {
 		rec := &fsmpb.Quota{}
-		if err = decode(value, rec); err != nil {
+		if err = codec.Decode(value, rec); err != nil {
 			err = fmt.Errorf("quota record %q: %w", key[1:], err)
 			return false
 		}
-		s.quotas.sorted = append(s.quotas.sorted, s.quotas.add(rec))
+		s.quotas.Sorted = append(s.quotas.Sorted, s.quotas.Add(rec))
 		return true
 	})
 	return err
 }
 
 // assign gives a queue and its usage to a quota, which can be nil.
-func (q *queue) assign(to *quota) {
-	count := func(t *quota, sign int64) {
-		t.open.Add(sign * (q.rec.OpenBytes + q.rec.Schedules.GetBytes()))
-		t.scheduleBytes += sign * q.rec.Schedules.GetBytes()
-		t.finished.Add(sign * q.rec.FinishedBytes)
-		t.objects.Add(sign)
+func (q *queue) assign(to *queuestate.Quota) {
+	count := func(t *queuestate.Quota, sign int64) {
+		t.Open.Add(sign * (q.Rec.OpenBytes + q.Rec.Schedules.GetBytes()))
+		t.ScheduleBytes += sign * q.Rec.Schedules.GetBytes()
+		t.Finished.Add(sign * q.Rec.FinishedBytes)
+		t.Objects.Add(sign)
 	}
-	if from := q.quota; from != nil {
+	if from := q.Quota; from != nil {
 		count(from, -1)
-		delete(from.queues, q.rec.Id)
-		from.restricted = slices.DeleteFunc(from.restricted, func(id uint64) bool { return id == q.rec.Id })
+		delete(from.Queues, q.Rec.Id)
+		from.Restricted = slices.DeleteFunc(from.Restricted, func(id uint64) bool { return id == q.Rec.Id })
 	}
-	q.published.quota.Store(to)
-	if q.quota = to; to != nil {
+	q.published.Quota.Store(to)
+	if q.Quota = to; to != nil {
 		count(to, 1)
-		to.wasReached = to.isAt(forSends) // for load
-		if to.queues[q.rec.Id] = true; q.isRestricted() {
-			to.restricted = append(to.restricted, q.rec.Id)
+		to.WasReached = to.IsAt(queuestate.ForSends) // for load
+		if to.Queues[q.Rec.Id] = true; q.isRestricted() {
+			to.Restricted = append(to.Restricted, q.Rec.Id)
 		}
 	}
 }
@@ -129,10 +64,10 @@ func (q *queue) assign(to *quota) {
 // of the maps has no effect, because it only changes sums and the queues' own records.
 func (s *state) reassign(prefix string, edit func()) {
 	countNeeds := func(sign int32) {
-		for name, n := range s.needs.counts {
+		for name, n := range s.needs.Counts {
 			if strings.HasPrefix(name, prefix) {
-				for kind := range needKinds {
-					s.quotas.countObjects(name, kind, sign*n[kind])
+				for kind := range queuestate.NeedKinds {
+					s.quotas.CountObjects(name, kind, sign*n[kind])
 				}
 			}
 		}
@@ -144,33 +79,33 @@ func (s *state) reassign(prefix string, edit func()) {
 		if !strings.HasPrefix(name, prefix) {
 			continue
 		}
-		if to := s.quotas.of(name); to != q.quota {
+		if to := s.quotas.Of(name); to != q.Quota {
 			s.endStall(q)
 			s.endHold(q)
 			q.assign(to)
 		}
 	}
-	if shorter := s.quotas.of(prefix[:len(prefix)-1]); shorter != nil {
-		s.quotas.change(shorter)
+	if shorter := s.quotas.Of(prefix[:len(prefix)-1]); shorter != nil {
+		s.quotas.Change(shorter)
 	}
 }
 
 func (s *state) applyPutQuota(c *fsmpb.PutQuota) *fsmpb.Result {
 	bytes, objects := c.GetMaxBytes(), c.GetMaxObjects()
-	isPrefix := c.Prefix != "" && isPattern(c.Prefix+AnyQueue)
-	if !isPrefix || min(bytes, objects) < 0 || max(bytes, objects) > MaxQuotaValue {
-		return rejected(CodeInvalid)
+	isPrefix := c.Prefix != "" && rights.IsPattern(c.Prefix+rights.AnyQueue)
+	if !isPrefix || min(bytes, objects) < 0 || max(bytes, objects) > limits.MaxQuotaValue {
+		return errcode.Rejected(errcode.Invalid)
 	}
 	all := s.quotas
-	if i, exists := positionOfQuota(all.sorted, c.Prefix); !exists {
-		if len(all.sorted) >= MaxQuotas {
-			return limitReached(CodeTooManyQuotas, len(all.sorted), MaxQuotas)
+	if i, exists := queuestate.PositionOfQuota(all.Sorted, c.Prefix); !exists {
+		if len(all.Sorted) >= limits.MaxQuotas {
+			return errcode.RejectedAtLimit(errcode.TooManyQuotas, len(all.Sorted), limits.MaxQuotas)
 		}
 		s.reassign(c.Prefix, func() {
-			all.sorted = slices.Insert(slices.Clone(all.sorted), i, all.add(&fsmpb.Quota{Id: s.newID(), Prefix: c.Prefix}))
+			all.Sorted = slices.Insert(slices.Clone(all.Sorted), i, all.Add(&fsmpb.Quota{Id: s.NewID(), Prefix: c.Prefix}))
 		})
 	}
-	t := all.byPrefix[c.Prefix]
+	t := all.ByPrefix[c.Prefix]
 	s.editQuota(t, func(rec *fsmpb.Quota) {
 		if c.MaxBytes != nil {
 			rec.MaxBytes = bytes
@@ -182,38 +117,30 @@ func (s *state) applyPutQuota(c *fsmpb.PutQuota) *fsmpb.Result {
 			rec.Full = *c.Full
 		}
 	})
-	all.change(t)
-	return &fsmpb.Result{Value: &fsmpb.Result_Quota{Quota: t.info()}}
+	all.Change(t)
+	return &fsmpb.Result{Value: &fsmpb.Result_Quota{Quota: t.Info()}}
 }
 
-func (s *state) editQuota(t *quota, edit func(*fsmpb.Quota)) {
-	rec := proto.CloneOf(t.rec.Load())
+func (s *state) editQuota(t *queuestate.Quota, edit func(*fsmpb.Quota)) {
+	rec := proto.CloneOf(t.Rec.Load())
 	edit(rec)
-	t.rec.Store(rec)
-	s.batch.Set(store.QuotaKey(rec.Prefix), s.encode(rec))
+	t.Rec.Store(rec)
+	s.Batch.Set(store.QuotaKey(rec.Prefix), s.Encode(rec))
 }
 
 func (s *state) applyDeleteQuota(c *fsmpb.DeleteQuota) *fsmpb.Result {
 	all := s.quotas
-	i, exists := positionOfQuota(all.sorted, c.Prefix)
+	i, exists := queuestate.PositionOfQuota(all.Sorted, c.Prefix)
 	if !exists {
-		return rejected(CodeQuotaNotFound)
+		return errcode.Rejected(errcode.QuotaNotFound)
 	}
-	rec := all.sorted[i].rec.Load()
+	rec := all.Sorted[i].Rec.Load()
 	s.setTimer(new(rec.DueMs), store.DueQuota, rec.Id, 0)
-	s.batch.Delete(store.QuotaKey(c.Prefix))
+	s.Batch.Delete(store.QuotaKey(c.Prefix))
 	s.reassign(c.Prefix, func() {
-		all.sorted = slices.Delete(slices.Clone(all.sorted), i, i+1)
-		delete(all.byPrefix, c.Prefix)
-		delete(all.byID, rec.Id)
+		all.Sorted = slices.Delete(slices.Clone(all.Sorted), i, i+1)
+		delete(all.ByPrefix, c.Prefix)
+		delete(all.ByID, rec.Id)
 	})
 	return &fsmpb.Result{}
-}
-
-func (t *quota) info() *fsmpb.QuotaInfo {
-	rec := t.rec.Load()
-	return &fsmpb.QuotaInfo{
-		Prefix: rec.Prefix, MaxBytes: rec.MaxBytes, MaxObjects: rec.MaxObjects, Full: rec.Full,
-		OpenBytes: t.open.Load(), FinishedBytes: t.finished.Load(), Objects: t.objects.Load(),
-	}
 }

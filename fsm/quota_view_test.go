@@ -20,7 +20,7 @@ func TestCallersSeeTheQuotasOfTheirQueues(t *testing.T) {
 		"backup":                        "",
 	} {
 		var got []string
-		for _, q := range s.fsm.quotasFor(parseRights(splitList(rights)...)).Quotas {
+		for _, q := range s.fsm.QuotasFor(parseRights(splitList(rights)...)).Quotas {
 			got = append(got, q.Prefix)
 		}
 		if strings.Join(got, " ") != want {

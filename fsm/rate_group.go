@@ -2,6 +2,8 @@ package fsm
 
 import (
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
+	"github.com/fastqueue/fastqueue/fsm/internal/queuestate"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
@@ -9,60 +11,53 @@ import (
 // turn, so that no receive has to pass over it. A timeline says when each group may deliver again, or when its record is obsolete.
 // The records outlast the messages of their groups, also after a purge. Messages without a group have no such limit.
 
-// rated is the timeline of the groups with a record. Its items have the hash of a group in place of a number.
-const rated = fsmpb.MessageState(store.DueGroupRate)
-
 // reviewCost is how many timers the review of one group counts for. Many groups can be due at once, and must not delay others.
 const reviewCost = 4
 
-func (q *queueRecord) groupRate() rate {
-	return perPeriod(q.rec.Settings, q.rec.Settings.GetMaxPerPeriodPerGroup())
-}
-
 // groupRate returns the record of a group, or nil.
 func (s *state) groupRate(q *queue, hash uint64) *fsmpb.GroupRate {
-	if q.rec.GroupRates.GetCount() == 0 || hash == 0 {
+	if q.Rec.GroupRates.GetCount() == 0 || hash == 0 {
 		return nil
 	}
 	if l := q.asLimiter(); l != nil && l.lastHash == hash {
 		return l.lastRate
 	}
-	key := store.GroupRateKey(q.rec.Id, hash)
-	value, ok := s.batch.Get(key)
+	key := store.GroupRateKey(q.Rec.Id, hash)
+	value, ok := s.Batch.Get(key)
 	if !ok {
 		return nil
 	}
 	r := &fsmpb.GroupRate{}
-	s.decode(key, value, r)
+	s.Decode(key, value, r)
 	return r
 }
 
 // countGroupRate counts a delivery of a group.
-func (s *state) countGroupRate(q *queue, g *group) {
-	if q.rec.Settings.GetMaxPerPeriodPerGroup() == 0 || g.hash == 0 {
+func (s *state) countGroupRate(q *queue, g *jobstate.Group) {
+	if q.Rec.Settings.GetMaxPerPeriodPerGroup() == 0 || g.Hash == 0 {
 		return
 	}
-	if q.rec.GroupRates == nil {
-		q.rec.GroupRates = &fsmpb.GroupRates{}
+	if q.Rec.GroupRates == nil {
+		q.Rec.GroupRates = &fsmpb.GroupRates{}
 	}
-	r := s.groupRate(q, g.hash)
+	r := s.groupRate(q, g.Hash)
 	if r == nil {
 		r = &fsmpb.GroupRate{}
 	}
-	r.Recent = q.groupRate().withEvent(r.Recent, s.now)
-	s.reviewGroup(q, g.hash, r)
+	r.Recent = q.GroupRate().WithEvent(r.Recent, s.Now)
+	s.reviewGroup(q, g.Hash, r)
 }
 
 // reviewGroup decides whether a group is limited now, and stores or deletes its record.
 func (s *state) reviewGroup(q *queue, hash uint64, r *fsmpb.GroupRate) {
-	rate, limited, due := q.groupRate(), false, int64(0)
-	if n := len(r.Recent); n > 0 && rate.limit > 0 && r.Recent[n-1].LastMs+rate.periodMS > s.now {
-		idle := r.Recent[n-1].LastMs + rate.periodMS
-		events, until := rate.allows(r.Recent, s.now)
+	rate, limited, due := q.GroupRate(), false, int64(0)
+	if n := len(r.Recent); n > 0 && rate.Limit > 0 && r.Recent[n-1].LastMs+rate.PeriodMS > s.Now {
+		idle := r.Recent[n-1].LastMs + rate.PeriodMS
+		events, until := rate.Allows(r.Recent, s.Now)
 		switch limited = events == 0; {
 		case limited:
 			due = until
-		case r.DueMs > s.now: // an early look is cheaper than a new item for each delivery
+		case r.DueMs > s.Now: // an early look is cheaper than a new item for each delivery
 			due = min(r.DueMs, idle)
 		default:
 			due = idle
@@ -72,25 +67,25 @@ func (s *state) reviewGroup(q *queue, hash uint64, r *fsmpb.GroupRate) {
 		due = r.Pause.UntilMs
 	}
 	if len(r.Holders) > 0 {
-		due = earliest(due, s.now+keyRecheck.Milliseconds())
+		due = queuestate.Earliest(due, s.Now+keyRecheck.Milliseconds())
 	}
-	due = earliest(due, q.groupLineDue(r, s.now))
+	due = queuestate.Earliest(due, q.GroupLineDue(r, s.Now))
 	if limited != r.Limited {
-		if g := s.group(q, hash); g.rec.Ready+g.rec.Held > 0 {
-			g.rec.Limited = limited
+		if g := s.group(q, hash); g.Rec.Ready+g.Rec.Held > 0 {
+			g.Rec.Limited = limited
 			q.change(g)
 		}
 	}
-	key, isNew := store.GroupRateKey(q.rec.Id, hash), r.DueMs == 0
+	key, isNew := store.GroupRateKey(q.Rec.Id, hash), r.DueMs == 0
 	s.listGroupRate(q, hash, r.DueMs, due)
 	switch r.Limited, r.DueMs = limited, due; {
 	case due == 0:
-		s.batch.Delete(key)
+		s.Batch.Delete(key)
 		r = nil
 	case isNew:
-		s.batch.Add(key, s.encode(r))
+		s.Batch.Add(key, s.Encode(r))
 	default:
-		s.batch.Set(key, s.encode(r))
+		s.Batch.Set(key, s.Encode(r))
 	}
 	if l := q.asLimiter(); l != nil {
 		l.lastHash, l.lastRate = hash, r
@@ -106,58 +101,58 @@ func (s *state) listGroupRate(q *queue, hash uint64, from, to int64) {
 		return
 	}
 	if from != 0 {
-		s.batch.Delete(store.TimelineKey(q.rec.Id, byte(rated), from, hash))
-		q.rates.remove(moment{from, hash})
-		q.rec.GroupRates.Count--
+		s.Batch.Delete(store.TimelineKey(q.Rec.Id, byte(queuestate.Rated), from, hash))
+		q.rates.remove(jobstate.Moment{from, hash})
+		q.Rec.GroupRates.Count--
 	}
 	if to != 0 {
-		s.batch.Add(store.TimelineKey(q.rec.Id, byte(rated), to, hash), nil)
-		q.rates.insert(moment{to, hash})
-		q.rec.GroupRates.Count++
+		s.Batch.Add(store.TimelineKey(q.Rec.Id, byte(queuestate.Rated), to, hash), nil)
+		q.rates.insert(jobstate.Moment{to, hash})
+		q.Rec.GroupRates.Count++
 		s.schedule(q, store.DueGroupRate, to)
 	}
 }
 
 // groupRatesChanged begins a review of all groups if an update has changed their rate.
 func (s *state) groupRatesChanged(q *queue, before *fsmpb.QueueSettings) {
-	if q.rec.GroupRates.GetCount() > 0 && q.groupRate() != perPeriod(before, before.GetMaxPerPeriodPerGroup()) {
+	if q.Rec.GroupRates.GetCount() > 0 && q.GroupRate() != queuestate.PerPeriod(before, before.GetMaxPerPeriodPerGroup()) {
 		s.beginReview(q)
 	}
 }
 
 func (s *state) beginReview(q *queue) {
-	q.rec.GroupRates.ReviewFrom = 1
-	s.schedule(q, store.DueGroupRate, s.now)
+	q.Rec.GroupRates.ReviewFrom = 1
+	s.schedule(q, store.DueGroupRate, s.Now)
 }
 
 // groupRatesDue reviews the groups of one turn: those that have not seen new settings, or else those whose time has come.
 func (s *state) groupRatesDue(q *queue) (handled int, more bool) {
 	s.touch(q)
-	if q.rec.GroupRates.ReviewFrom != 0 {
+	if q.Rec.GroupRates.ReviewFrom != 0 {
 		return s.continueReview(q), true
 	}
 	for ; ; handled += reviewCost {
-		first, ok := s.firstMoment(q, rated)
+		first, ok := s.firstMoment(q, queuestate.Rated)
 		switch {
 		case !ok:
 			return max(1, handled), false
-		case first.at > s.now:
-			s.schedule(q, store.DueGroupRate, first.at)
+		case first.At > s.Now:
+			s.schedule(q, store.DueGroupRate, first.At)
 			return max(1, handled), false
 		case handled >= s.budget.duePerTurn:
 			return handled, true
 		}
-		s.reviewGroup(q, first.number, s.groupRate(q, first.number))
-		s.releaseGroup(q, first.number, s.isPurged)
-		handled += s.breakCycles(q, first.number)
+		s.reviewGroup(q, first.Number, s.groupRate(q, first.Number))
+		s.releaseGroup(q, first.Number, s.isPurged)
+		handled += s.breakCycles(q, first.Number)
 	}
 }
 
 func (s *state) continueReview(q *queue) (handled int) {
-	all, most := q.rec.GroupRates, max(1, s.budget.duePerTurn/reviewCost)
+	all, most := q.Rec.GroupRates, max(1, s.budget.duePerTurn/reviewCost)
 	var hashes []uint64
-	_, upper := store.GroupRates(q.rec.Id)
-	s.batch.Scan(store.GroupRateKey(q.rec.Id, all.ReviewFrom), upper, func(key, _ []byte) bool {
+	_, upper := store.GroupRates(q.Rec.Id)
+	s.Batch.Scan(store.GroupRateKey(q.Rec.Id, all.ReviewFrom), upper, func(key, _ []byte) bool {
 		hashes = append(hashes, store.Number(key))
 		return len(hashes) <= most
 	})
@@ -173,12 +168,12 @@ func (s *state) continueReview(q *queue) (handled int) {
 
 // deleteGroupRates deletes the records of a queue that is deleted.
 func (s *state) deleteGroupRates(q *queue) {
-	if q.rec.GroupRates == nil {
+	if q.Rec.GroupRates == nil {
 		return
 	}
 	s.unschedule(q, store.DueGroupRate)
-	if q.rec.GroupRates.Count > 0 {
-		s.batch.DeleteRange(store.GroupRates(q.rec.Id))
-		s.batch.DeleteRange(store.Timeline(q.rec.Id, byte(rated)))
+	if q.Rec.GroupRates.Count > 0 {
+		s.Batch.DeleteRange(store.GroupRates(q.Rec.Id))
+		s.Batch.DeleteRange(store.Timeline(q.Rec.Id, byte(queuestate.Rated)))
 	}
 }

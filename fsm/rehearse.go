@@ -12,7 +12,7 @@ import (
 // rehearsalStepMS is the time between two ticks of a rehearsal, unless timers are left over.
 const rehearsalStepMS = 10_000
 
-// Rehearse applies what a leader without clients would propose from fromMS to untilMS: the next step of each task,
+// Rehearse applies what a leader without clients would propose from fromMS to UntilMS: the next step of each task,
 // the next message of each schedule, and ticks. It returns the time that it has reached, and the error of TryBatch or
 // of ctx. It changes the state, so use a copy. Nothing else may use the state machine at the same time.
 func (f *FSM) Rehearse(ctx context.Context, fromMS, untilMS int64) (nowMS int64, err error) {
@@ -22,12 +22,12 @@ func (f *FSM) Rehearse(ctx context.Context, fromMS, untilMS int64) (nowMS int64,
 			err = ctx.Err()
 		}
 		if err == nil {
-			p, entry := f.Position(), &fsmpb.Entry{NowMs: nowMS, Commands: [][]byte{f.state.encode(c)}}
-			_, err = f.TryBatch([]*raft.Log{{Index: p.Index + 1, Term: p.Term, Data: f.state.encode(entry)}})
+			p, entry := f.Position(), &fsmpb.Entry{NowMs: nowMS, Commands: [][]byte{f.state.Encode(c)}}
+			_, err = f.TryBatch([]*raft.Log{{Index: p.Index + 1, Term: p.Term, Data: f.state.Encode(entry)}})
 		}
 	}
 	if f.Paused() { // the timers run when the pause ends
-		f.state.cluster.Paused, f.state.schedules.changed = false, true
+		f.state.cluster.Paused, f.state.schedules.Changed = false, true
 	}
 	tick := &fsmpb.Command{Op: &fsmpb.Command_Tick{Tick: &fsmpb.Tick{}}}
 	apply(tick)

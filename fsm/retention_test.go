@@ -14,7 +14,7 @@ func updateOf(u *fsmpb.UpdateQueue) *fsmpb.Command {
 	return &fsmpb.Command{Op: &fsmpb.Command_UpdateQueue{UpdateQueue: u}}
 }
 
-func (d *driver) queue(name string) *fsmpb.Queue { return d.fsm.state.queues[name].rec }
+func (d *driver) queue(name string) *fsmpb.Queue { return d.fsm.state.queues[name].Rec }
 
 // TestRetentionDelaysNoOtherQueue checks that leases of another queue expire in time while a queue has many expired messages.
 func TestRetentionDelaysNoOtherQueue(t *testing.T) {

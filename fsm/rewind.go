@@ -10,7 +10,10 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"github.com/fastqueue/fastqueue/fsm/access"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
+	"github.com/fastqueue/fastqueue/fsm/internal/queuestate"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
@@ -30,13 +33,13 @@ type rewind struct {
 // Found. Nothing else may use the state machine at the same time.
 func (f *FSM) Rewind(nowMS int64, next func(*fsmpb.Schedule) int64) {
 	s := f.state
-	if s.now <= nowMS {
+	if s.Now <= nowMS {
 		return
 	}
 	r := &rewind{f: f, old: f.store.NewReader(), to: nowMS / 1000 * 1000}
 	defer r.old.Close()
-	r.by = (s.now - r.to) / 1000 * 1000
-	s.batch = f.store.NewBatch()
+	r.by = (s.Now - r.to) / 1000 * 1000
+	s.Batch = f.store.NewBatch()
 	r.timers()
 	r.apiKeys()
 	r.schedules(next)
@@ -48,16 +51,16 @@ func (f *FSM) Rewind(nowMS int64, next func(*fsmpb.Schedule) int64) {
 	r.records(&fsmpb.Set{})(store.SetsAfter(""))
 	r.records(&fsmpb.Quota{})(store.Quotas())
 	r.queues(next)
-	for _, id := range slices.Sorted(maps.Keys(s.results.scopes)) {
+	for _, id := range slices.Sorted(maps.Keys(s.results.Scopes)) {
 		r.records(&fsmpb.StoredResults{})(store.Results(id))
 	}
 	for _, id := range slices.Sorted(maps.Keys(s.byID)) {
 		r.messages(s.byID[id])
 		r.keys(id)
 		r.records(&fsmpb.GroupRate{})(store.GroupRates(id))
-		r.timeline(id, rated)
+		r.timeline(id, queuestate.Rated)
 	}
-	s.now = r.time(s.now)
+	s.Now = r.time(s.Now)
 	s.due.drop(store.Due{})
 	s.flush()
 	r.commit()
@@ -68,7 +71,7 @@ func (f *FSM) Rewind(nowMS int64, next func(*fsmpb.Schedule) int64) {
 // limiters reviews the lines of all limiters, because their rates now have other room.
 func (r *rewind) limiters() {
 	s := r.f.state
-	for _, id := range sortedIDs(s.byID, (*queue).isLimiter) {
+	for _, id := range sortedIDs(s.byID, (*queue).IsLimiter) {
 		s.touch(s.byID[id])
 		s.byID[id].limiter.recheckGroups()
 	}
@@ -115,9 +118,9 @@ func (r *rewind) records(record proto.Message) func(lower, upper []byte) {
 func (r *rewind) change(lower, upper []byte, record proto.Message, edit func()) {
 	r.old.Scan(lower, upper, func(key, value []byte) bool {
 		proto.Reset(record)
-		r.f.state.decode(key, value, record)
+		r.f.state.Decode(key, value, record)
 		edit()
-		if changed := r.f.state.encode(record); !bytes.Equal(changed, value) {
+		if changed := r.f.state.Encode(record); !bytes.Equal(changed, value) {
 			r.set(key, changed)
 		}
 		return true
@@ -128,7 +131,7 @@ func (r *rewind) timers() {
 	r.old.Scan(store.Due{}.Key(), store.DueEnd(), func(key, _ []byte) bool {
 		d := store.ParseDue(key)
 		if d.At = r.time(d.At); d.Kind == store.DueClock { // apiKeys sets these again
-			r.f.state.batch.Delete(key)
+			r.f.state.Batch.Delete(key)
 		} else {
 			r.move(key, d.Key(), nil)
 		}
@@ -146,7 +149,7 @@ func (r *rewind) apiKeys() {
 			k.ExpiresMs = expires
 		}
 		if k.ExpiresMs > r.to {
-			r.set(expiryDue(k).Key(), nil)
+			r.set(access.ExpiryDue(k).Key(), nil)
 		}
 	})
 }
@@ -172,7 +175,7 @@ func (r *rewind) customerSchedules(q *fsmpb.Queue, next func(*fsmpb.Schedule) in
 	r.change(lower, upper, s, func() {
 		if before := s.NextMs; before != 0 {
 			r.schedule(s, next)
-			r.move(store.PlannedKey(q.Id, before, s.Name), store.PlannedKey(q.Id, s.NextMs, s.Name), plannedValue(s))
+			r.move(store.PlannedKey(q.Id, before, s.Name), store.PlannedKey(q.Id, s.NextMs, s.Name), queuestate.PlannedValue(s))
 			lowerFirst(q.Schedules, s)
 		}
 	})
@@ -193,35 +196,35 @@ func (r *rewind) queues(next func(*fsmpb.Schedule) int64) {
 
 // messages rewinds the messages of a queue and their timelines.
 func (r *rewind) messages(q *queue) {
-	id := q.rec.Id
+	id := q.Rec.Id
 	r.records(&fsmpb.Message{})(store.Messages(id))
 	r.records(&fsmpb.Failures{})(store.Failures(id))
 	r.steps(id)
-	r.timeline(id, restarted)
+	r.timeline(id, jobstate.Restarted)
 	lower, upper := store.States(id)
 	r.old.Scan(lower, upper, func(key, value []byte) bool {
-		m, ok := decodeMessage(store.Number(key), value)
+		m, ok := jobstate.Decode(store.Number(key), value)
 		if !ok {
 			r.f.fatal(fmt.Errorf("message state under %q is damaged", key))
 		}
-		at, before := m.at, m.finishedJob()
+		at, before := m.At, m.FinishedJob()
 		// A deadline from before the jump is right. But in a FIFO queue, later messages must not overtake it.
-		if m.since > r.to || q.isFIFO() || m.state > dead {
-			m.at, m.dueMS = r.time(at), r.time(m.dueMS)
-			m.shiftDeadline(r.time)
+		if m.Since > r.to || q.IsFIFO() || m.State > jobstate.Dead {
+			m.At, m.DueMS = r.time(at), r.time(m.DueMS)
+			m.ShiftDeadline(r.time)
 		}
-		if m.readyMS == at { // an operator has delayed it
-			m.readyMS = m.at
+		if m.ReadyMS == at { // an operator has delayed it
+			m.ReadyMS = m.At
 		} else {
-			m.readyMS = r.time(m.readyMS)
+			m.ReadyMS = r.time(m.ReadyMS)
 		}
-		m.first, m.received, m.since = r.time(m.first), r.time(m.received), r.time(m.since)
-		m.shiftWaitStart(r.time)
-		r.set(key, m.encode())
-		if m.state > dead {
-			r.finished(id, before, m.finishedJob())
-		} else if m.state != ready {
-			r.move(store.TimelineKey(id, byte(m.state), at, m.number), store.TimelineKey(id, byte(m.state), m.at, m.number), nil)
+		m.First, m.Received, m.Since = r.time(m.First), r.time(m.Received), r.time(m.Since)
+		m.ShiftWaitStart(r.time)
+		r.set(key, m.Encode())
+		if m.State > jobstate.Dead {
+			r.finished(id, before, m.FinishedJob())
+		} else if m.State != jobstate.Ready {
+			r.move(store.TimelineKey(id, byte(m.State), at, m.Number), store.TimelineKey(id, byte(m.State), m.At, m.Number), nil)
 		}
 		return true
 	})
@@ -232,9 +235,9 @@ func (r *rewind) steps(queue uint64) {
 	lower, upper := store.Steps(queue)
 	r.old.Scan(lower, upper, func(key, value []byte) bool {
 		if e := (&fsmpb.Step{}); !store.IsNameSlot(key) {
-			r.f.state.decode(key, value, e)
+			r.f.state.Decode(key, value, e)
 			r.fields(e.ProtoReflect())
-			r.set(key, r.f.state.encode(e))
+			r.set(key, r.f.state.Encode(e))
 		}
 		return true
 	})
@@ -250,10 +253,10 @@ func (r *rewind) timeline(queue uint64, line fsmpb.MessageState) {
 }
 
 // finished rewrites the items of a finished job in its timelines.
-func (r *rewind) finished(queue uint64, from, to finishedJob) {
-	for _, line := range from.lines() {
-		r.f.state.batch.Delete(from.key(queue, line))
-		r.set(to.key(queue, line), to.value())
+func (r *rewind) finished(queue uint64, from, to jobstate.FinishedJob) {
+	for _, line := range from.Lines() {
+		r.f.state.Batch.Delete(from.Key(queue, line))
+		r.set(to.Key(queue, line), to.Value())
 	}
 }
 
@@ -261,15 +264,15 @@ func (r *rewind) finished(queue uint64, from, to finishedJob) {
 func (r *rewind) keys(id uint64) {
 	lower, upper := store.Keys(id)
 	r.old.Scan(lower, upper, func(key, value []byte) bool {
-		k, ok := decodeKey(value)
+		k, ok := jobstate.DecodeTakenKey(value)
 		if !ok {
 			r.f.fatal(fmt.Errorf("the deduplication key under %q is damaged", key))
 		}
-		if before := k.moment(); k.until > r.to {
-			k.until = r.time(k.until)
-			r.set(key, k.encode())
+		if before := k.Moment(); k.Until > r.to {
+			k.Until = r.time(k.Until)
+			r.set(key, k.Encode())
 			text := bytes.Clone(key[len(lower):])
-			r.move(store.TimelineKey(id, byte(taken), before.at, k.number), store.TimelineKey(id, byte(taken), k.moment().at, k.number), text)
+			r.move(store.TimelineKey(id, byte(jobstate.Taken), before.At, k.Number), store.TimelineKey(id, byte(jobstate.Taken), k.Moment().At, k.Number), text)
 		}
 		return true
 	})
@@ -277,13 +280,13 @@ func (r *rewind) keys(id uint64) {
 
 func (r *rewind) move(from, to, value []byte) {
 	if !bytes.Equal(from, to) {
-		r.f.state.batch.Delete(from)
+		r.f.state.Batch.Delete(from)
 		r.set(to, value)
 	}
 }
 
 func (r *rewind) set(key, value []byte) {
-	r.f.state.batch.Set(key, value)
+	r.f.state.Batch.Set(key, value)
 	if r.written += len(key) + len(value); r.written >= rewindBatchBytes {
 		r.commit()
 	}
@@ -293,6 +296,6 @@ func (r *rewind) set(key, value []byte) {
 func (r *rewind) commit() {
 	p := r.f.store.Position()
 	p.Index++
-	r.f.state.batch.Commit(p)
-	r.f.state.batch, r.written = r.f.store.NewBatch(), 0
+	r.f.state.Batch.Commit(p)
+	r.f.state.Batch, r.written = r.f.store.NewBatch(), 0
 }

@@ -11,6 +11,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
+	"github.com/fastqueue/fastqueue/fsm/internal/published"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
@@ -49,7 +51,7 @@ func TestRewind(t *testing.T) {
 	if after := d.recount(); after != before || d.fsm.Now() > right+1_000 {
 		t.Errorf("the state has %+v at %d, want %+v at %d", after, d.fsm.Now(), before, right)
 	}
-	for _, k := range d.fsm.state.accounts.apiKeys {
+	for _, k := range d.fsm.state.accounts.APIKeys {
 		if left := time.Duration(k.ExpiresMs-right) * time.Millisecond; (left - 24*time.Hour).Abs() > 10*time.Second {
 			t.Errorf("the API key %s expires in %s", k.Name, left)
 		}
@@ -123,11 +125,11 @@ return q m2 to=other
 	for _, step := range []struct {
 		seconds  int64
 		finished uint64
-		sets     SetCounters
+		sets     published.SetCounters
 	}{
-		{8, 3, SetCounters{Running: 1, Ended: 1}}, {12, 2, SetCounters{Running: 1, Ended: 1}}, {58, 2, SetCounters{Running: 1, Ended: 1}},
-		{62, 0, SetCounters{Running: 1, Ended: 1}}, {day - 2, 0, SetCounters{Running: 1, Ended: 1}}, {day + 2, 0, SetCounters{Ended: 2}},
-		{7*day - 2, 0, SetCounters{Ended: 2}}, {7*day + 2, 0, SetCounters{Ended: 1}},
+		{8, 3, published.SetCounters{Running: 1, Ended: 1}}, {12, 2, published.SetCounters{Running: 1, Ended: 1}}, {58, 2, published.SetCounters{Running: 1, Ended: 1}},
+		{62, 0, published.SetCounters{Running: 1, Ended: 1}}, {day - 2, 0, published.SetCounters{Running: 1, Ended: 1}}, {day + 2, 0, published.SetCounters{Ended: 2}},
+		{7*day - 2, 0, published.SetCounters{Ended: 2}}, {7*day + 2, 0, published.SetCounters{Ended: 1}},
 	} {
 		d.now = right + step.seconds*1_000
 		if d.apply(); s.fsm.FinishedJobs() != step.finished || s.fsm.SetCounters() != step.sets {
@@ -246,7 +248,7 @@ func endlessWaits(f *FSM) (n uint64) {
 	for id := range f.state.byID {
 		lower, upper := store.States(id)
 		f.store.Scan(lower, upper, func(key, value []byte) bool {
-			if m, _ := decodeMessage(store.Number(key), value); m.isEndless() || m.awaitsKey() {
+			if m, _ := jobstate.Decode(store.Number(key), value); m.IsEndless() || m.AwaitsKey() {
 				n++
 			}
 			return true

@@ -7,7 +7,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/codec"
+	"github.com/fastqueue/fastqueue/fsm/limits"
+	"github.com/fastqueue/fastqueue/fsm/query"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
@@ -32,7 +36,7 @@ func (s *scenario) customerCommand(verb string, args []string, a arguments) stri
 		r.Message.Group = a.options["group"]
 		c := putCustomerSchedule(args[0], r)
 		c.Principal = s.caller
-		if err := s.apply(c).Error; err.GetCode() == CodeScheduleChanged && int64(err.Count) == s.now {
+		if err := s.apply(c).Error; err.GetCode() == errcode.ScheduleChanged && int64(err.Count) == s.now {
 			return "plan again from now\n"
 		} else if err != nil {
 			return errorLine(err)
@@ -90,9 +94,9 @@ func (s *scenario) plannedJobs(queue string) string {
 	v := s.fsm.View()
 	defer v.Close()
 	var jobs []string
-	lower, upper := store.Messages(s.fsm.state.queues[queue].rec.Id)
-	for _, m := range list(v, lower, upper, func() *fsmpb.Message { return &fsmpb.Message{} }, -1) {
-		content, ms := contentOf(m.Content), int64(0)
+	lower, upper := store.Messages(s.fsm.state.queues[queue].Rec.Id)
+	for _, m := range query.Records(v, lower, upper, func() *fsmpb.Message { return &fsmpb.Message{} }, -1) {
+		content, ms := codec.ContentOf(m.Content), int64(0)
 		if _, err := fmt.Sscan(content.Planned, &ms); err == nil {
 			content.Body += fmt.Sprintf(" for %s ago", -s.until(ms))
 		}
@@ -123,7 +127,7 @@ func TestListOfAGroupContinuesAfterAnEmptyPage(t *testing.T) {
 	s := newScenario(t)
 	s.command("create-queue q max_schedules=20000")
 	var puts []*fsmpb.Command
-	for i := range MaxPeekExamined {
+	for i := range limits.MaxPeekExamined {
 		put := putCustomerSchedule("q", &fsmpb.Schedule{Name: fmt.Sprintf("a%05d", i), Message: &fsmpb.NewMessage{}, NextMs: s.now + 1_000})
 		put.Principal = s.admin
 		puts = append(puts, put)
@@ -165,7 +169,7 @@ func TestVerifyFindsWrongCustomerSchedules(t *testing.T) {
 		"bytes of schedules": func(q *fsmpb.Queue) { q.Schedules.Bytes++ },
 		"the wrong schedule": func(q *fsmpb.Queue) { q.Schedules.FirstId = "bob" },
 	})
-	id := s.fsm.state.queues["digests"].rec.Id
+	id := s.fsm.state.queues["digests"].Rec.Id
 	findsEdits(s, store.CustomerScheduleKey(id, "bob"), map[string]func(*fsmpb.Schedule){
 		"not listed under its next time": func(r *fsmpb.Schedule) { r.NextMs++ },
 		"under the wrong key":            func(r *fsmpb.Schedule) { r.Name = "eve" },

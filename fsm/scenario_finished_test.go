@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/codec"
+	"github.com/fastqueue/fastqueue/fsm/query"
 )
 
 // finishedCommand runs a command about finished jobs.
@@ -106,7 +108,7 @@ func (s *scenario) setLine(t *fsmpb.Set, err *fsmpb.Error) string {
 		state = "is sealed"
 	}
 	line := fmt.Sprintf("%s %s: total=%d", t.Name, state, t.Total)
-	for i, n := range []uint64{OpenMembers(t), t.Done, t.Dead, t.Cancelled, t.Expired} {
+	for i, n := range []uint64{query.OpenMembers(t), t.Done, t.Dead, t.Cancelled, t.Expired} {
 		if n != 0 {
 			line += fmt.Sprintf(" %s=%d", []string{"open", "done", "dead", "cancelled", "expired"}[i], n)
 		}
@@ -147,7 +149,7 @@ func (s *scenario) counts(queue string) string {
 	var out strings.Builder
 	for _, m := range s.fsm.Query(&fsmpb.Query{Principal: s.caller, Op: &fsmpb.Query_PeekMessages{PeekMessages: peek}}).GetPeek().GetMessages() {
 		content := &fsmpb.Content{}
-		if err := decode(m.Message.Content, content); err != nil {
+		if err := codec.Decode(m.Message.Content, content); err != nil {
 			s.t.Fatal(err)
 		}
 		fmt.Fprintf(&out, "%s %q", s.nameOf(m.Number), content.Body)

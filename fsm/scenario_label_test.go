@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/codec"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // attributesOf reads attributes=NAME:VALUE,... The value "long" stands for one that is too long to inherit.
@@ -12,7 +14,7 @@ func attributesOf(a arguments) (all []*fsmpb.Attribute) {
 	for _, pair := range splitList(a.options["attributes"]) {
 		name, value, _ := strings.Cut(pair, ":")
 		if value == "long" {
-			value = strings.Repeat("x", MaxInheritedBytes+1)
+			value = strings.Repeat("x", limits.MaxInheritedBytes+1)
 		}
 		all = append(all, textAttribute(name, value))
 	}
@@ -24,12 +26,12 @@ func attributesOf(a arguments) (all []*fsmpb.Attribute) {
 func (s *scenario) labelled(queue string, a arguments) string {
 	v := s.fsm.View()
 	defer v.Close()
-	q, filter := s.fsm.state.queues[queue].rec, &fsmpb.MessageFilter{Group: a.options["group"], Attributes: attributesOf(a)}
+	q, filter := s.fsm.state.queues[queue].Rec, &fsmpb.MessageFilter{Group: a.options["group"], Attributes: attributesOf(a)}
 	var lines []string
 	scanned := 0
-	v.scanCandidates(q, filter, 0, func(number uint64, record []byte) bool {
+	v.ScanCandidates(q, filter, 0, func(number uint64, record []byte) bool {
 		line := s.nameOf(number)
-		for _, a := range contentOf(v.Message(q.Id, number).Content).Attributes {
+		for _, a := range codec.ContentOf(v.Message(q.Id, number).Content).Attributes {
 			line += fmt.Sprintf(" %s=%.10s", a.Name, a.GetStringValue())
 		}
 		if record != nil {

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/query"
 )
 
 // limiter shows the state of a limiter as it, or one of its members, shows it to the caller.
@@ -16,7 +17,7 @@ func (s *scenario) limiter(queue string) string {
 		return "no limiter\n"
 	}
 	var out strings.Builder
-	fmt.Fprintf(&out, "leased=%d ready=%d demand=%d", l.Leased, l.Ready, Demand(q, false))
+	fmt.Fprintf(&out, "leased=%d ready=%d demand=%d", l.Leased, l.Ready, query.Demand(q, false))
 	out.WriteString(markIf(l.Limit != "", " limit="+l.Limit) + markIf(l.UntilMs != 0, fmt.Sprint(" for ", s.until(l.UntilMs))))
 	out.WriteString(markIf(l.WaitingGroups > 0, fmt.Sprint(" waiting-groups=", l.WaitingGroups)))
 	out.WriteString(markIf(q.NeededBy.GetMembers() > 0, fmt.Sprint(" members=", q.NeededBy.GetMembers())) + "\n")

@@ -135,7 +135,7 @@ func (s *scenario) clientSessions() string {
 	return out.String()
 }
 
-// checkLeases prints the receipts whose leases are lost, and those of interrupted jobs.
+// CheckLeases prints the receipts whose leases are lost, and those of interrupted jobs.
 func (s *scenario) checkLeases(queue string, names []string) string {
 	r := s.fsm.Query(&fsmpb.Query{Principal: s.caller, Op: &fsmpb.Query_CheckLeases{CheckLeases: &fsmpb.CheckLeases{Queue: queue, Receipts: s.named(names)}}})
 	if r.Error != nil {

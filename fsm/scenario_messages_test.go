@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/codec"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
@@ -131,7 +132,7 @@ func historyMarks(d *fsmpb.Delivery) (marks string) {
 	if d.Restarts > 0 {
 		marks += fmt.Sprintf(" restarts=%d", d.Restarts)
 	}
-	for _, a := range contentOf(d.Message.GetContent()).Attributes {
+	for _, a := range codec.ContentOf(d.Message.GetContent()).Attributes {
 		if a.Name == metaAttribute {
 			marks += " meta=" + a.GetStringValue()
 		}
@@ -288,7 +289,7 @@ func (s *scenario) until(ms int64) time.Duration { return time.Duration(ms-s.now
 
 // failures prints the failed attempts that are kept with a message.
 func (s *scenario) failures(queue, name string) string {
-	v, ok := s.fsm.Store().Get(store.FailuresKey(s.fsm.state.queues[queue].rec.Id, s.numberOf(name)))
+	v, ok := s.fsm.Store().Get(store.FailuresKey(s.fsm.state.queues[queue].Rec.Id, s.numberOf(name)))
 	if !ok {
 		return "none\n"
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/query"
 )
 
 // pauseOf reads the option pause-queue or pause-group.
@@ -20,7 +21,7 @@ func (s *scenario) pauses(queue string) string {
 	v := s.fsm.View()
 	defer v.Close()
 	q := v.Queue(queue)
-	return fmt.Sprintf("ready=%d demand=%d paused-groups=%d%s\n", q.Ready, Demand(q, false), q.PausedGroups, s.pauseMark(q.Pause))
+	return fmt.Sprintf("ready=%d demand=%d paused-groups=%d%s\n", q.Ready, query.Demand(q, false), q.PausedGroups, s.pauseMark(q.Pause))
 }
 
 func (s *scenario) pauseMark(p *fsmpb.JobPause) string {

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/setting"
 )
 
 func splitList(list string) []string {
@@ -38,9 +39,9 @@ func (s *scenario) queueQuery(verb string, args []string, a arguments) string {
 	if verb == "settings" {
 		q := v.Queue(args[0])
 		var out strings.Builder
-		for _, setting := range QueueSettings {
-			if value := setting.Of(q.Settings); value != setting.Default && value != 0 {
-				fmt.Fprintf(&out, "%s=%d ", setting.Name, value)
+		for _, option := range setting.All {
+			if value := option.Of(q.Settings); value != option.Default && value != 0 {
+				fmt.Fprintf(&out, "%s=%d ", option.Name, value)
 			}
 		}
 		return fmt.Sprintf("%stags=%s sqs=%s expired=%d\n", out.String(), tagLine(q.Settings.Tags), tagLine(q.Settings.SqsAttributes), q.Expired)

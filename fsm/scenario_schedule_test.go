@@ -16,7 +16,7 @@ func (s *scenario) scheduleCommand(verb string, args []string, a arguments) stri
 		r := &fsmpb.Schedule{Name: args[0], Queue: args[1], Message: s.message(args[2], a), Cron: a.options["cron"], NextMs: s.planned(a), Paused: a.options["paused"] == "true"}
 		return s.outcome(&fsmpb.Command{Op: &fsmpb.Command_CreateSchedule{CreateSchedule: &fsmpb.CreateSchedule{Schedule: r}}})
 	case "update-schedule":
-		r := s.fsm.state.schedules.storedSchedule(args[0])
+		r := s.fsm.state.schedules.Stored(args[0])
 		if r == nil {
 			r = &fsmpb.Schedule{Name: args[0]}
 		}

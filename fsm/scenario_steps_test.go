@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/codec"
 )
 
 // stepCommand runs a command about durable steps. Its words are the queue, a receipt or a job, and the name of an entry.
@@ -221,7 +222,7 @@ func rollbackMarks(m *fsmpb.PeekedMessage) (marks string) {
 			marks += " stop=" + m.Stop.Reason
 		}
 	}
-	if c := contentOf(m.Message.GetContent()).Compensates; c != nil {
+	if c := codec.ContentOf(m.Message.GetContent()).Compensates; c != nil {
 		marks += fmt.Sprintf(" undoes=%s/%s reason=%q", c.Queue, c.Step, c.Reason)
 		for _, saved := range c.Values {
 			if saved.Value == nil {

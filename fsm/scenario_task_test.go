@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // taskCommand runs a command about tasks. They have the names t1, t2, ...
@@ -76,7 +77,7 @@ func (s *scenario) task(name string) *fsmpb.Task {
 // after-delete=m1 and after-return=m1 change a message after the search.
 func (s *scenario) step(t *fsmpb.Task, a arguments) string {
 	numbers, count := s.fsm.FindMessages(s.t.Context(), t)
-	n := min(len(numbers), int(s.number(a, "numbers", MaxTaskMessages)))
+	n := min(len(numbers), int(s.number(a, "numbers", limits.MaxTaskMessages)))
 	c := &fsmpb.StepTask{Id: t.Id, After: t.Position, Numbers: numbers[:n], Last: n == len(numbers), Total: count}
 	if gone, ok := a.options["after-delete"]; ok {
 		s.deleteMessages(t.Create.Queue, []string{gone}, a)
@@ -108,7 +109,7 @@ func (s *scenario) progress(t *fsmpb.Task) string {
 
 // listTasks prints the tasks in pages of max=N.
 func (s *scenario) listTasks(a arguments) string {
-	c := &fsmpb.ListTasks{Limit: uint32(s.number(a, "max", MaxTasks)), Queue: a.options["queue"]}
+	c := &fsmpb.ListTasks{Limit: uint32(s.number(a, "max", limits.MaxTasks)), Queue: a.options["queue"]}
 	var out strings.Builder
 	for more := true; more; {
 		result := s.fsm.Query(&fsmpb.Query{Principal: s.caller, Op: &fsmpb.Query_ListTasks{ListTasks: c}})

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -16,7 +17,7 @@ func (s *scenario) topicCommand(verb, name, line string) string {
 		return s.command("create-queue topic=1 deduplication_window=300" + strings.TrimPrefix(line, verb))
 	}
 	if verb == "delete-idle" {
-		return s.outcomeOf(deleteIdleQueue(cmp.Or(s.fsm.state.queues[name], &queue{}).rec.GetId()))
+		return s.outcomeOf(deleteIdleQueue(cmp.Or(s.fsm.state.queues[name], &queue{}).Rec.GetId()))
 	}
 	v := s.fsm.View()
 	defer v.Close()
@@ -147,7 +148,7 @@ func TestCommandsThatArePutOffLeaveNoTrace(t *testing.T) {
 	finish := &fsmpb.DeleteMessage{Queue: "q", Receipts: s.named([]string{"m1"}), Send: []*fsmpb.QueuedMessage{{Queue: "t", Message: &fsmpb.NewMessage{}}}}
 	planned := s.fsm.NextPlanned()
 	for i, r := range d.apply(send("t", 2), fire(0), &fsmpb.Command{Op: &fsmpb.Command_DeleteMessage{DeleteMessage: finish}}, fire(planned))[1:3] {
-		if r.Error.GetCode() != CodeTooManyCopies || r.Audit != nil {
+		if r.Error.GetCode() != errcode.TooManyCopies || r.Audit != nil {
 			t.Errorf("command %d has the result %v", i+2, r)
 		}
 	}

@@ -11,7 +11,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/fastqueue/fastqueue/fsm/access"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/rights"
 )
 
 // This file has the scenario commands for users, logins, rights, API keys, join tokens and the level.
@@ -132,7 +134,7 @@ func (s *scenario) rights(a arguments, otherwise string) (can []*fsmpb.Right) {
 		list = otherwise
 	}
 	for text := range strings.SplitSeq(list, ",") {
-		if r, ok := ParseRight(strings.Replace(text, ":", " ", 1)); ok {
+		if r, ok := rights.Parse(strings.Replace(text, ":", " ", 1)); ok {
 			can = append(can, r)
 		} else if text != "" {
 			s.t.Fatalf("%q is no right", text)
@@ -144,7 +146,7 @@ func (s *scenario) rights(a arguments, otherwise string) (can []*fsmpb.Right) {
 func rightTexts(can []*fsmpb.Right) string {
 	texts := make([]string, len(can))
 	for i, r := range can {
-		texts[i] = RightText(r)
+		texts[i] = rights.Text(r)
 	}
 	return strings.Join(texts, ", ")
 }
@@ -197,7 +199,7 @@ func (s *scenario) index(name, letter string, present int) int {
 // the first API key, sqs:k1 its SQS credential, and a user name a current token of that user.
 func (s *scenario) principal(name string) *fsmpb.Principal {
 	if key, ok := strings.CutPrefix(name, "sqs:"); ok {
-		return SQSPrincipal(s.principal(key).ApiKey)
+		return access.SQSPrincipal(s.principal(key).ApiKey)
 	}
 	if id, groups, ok := strings.Cut(name, "@"); ok {
 		return s.subject(name, id, strings.Split(groups, ","))
@@ -346,7 +348,7 @@ func (s *scenario) describe(r *fsmpb.QueryResult) string {
 // subject returns the subject of ID@GROUP,GROUP with the rules that the first issuer had at its first use, as on a stream.
 func (s *scenario) subject(name, id string, groups []string) *fsmpb.Principal {
 	if s.subjects[name] == nil {
-		issuer := s.fsm.shared.issuers.Load().Issuers[0]
+		issuer := s.fsm.published.Issuers.Load().Issuers[0]
 		subject := &fsmpb.Subject{Issuer: issuer.Id, Id: id, Name: id}
 		for _, rule := range issuer.Rules {
 			if slices.Contains(groups, rule.Claims[0].Value) {

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/query"
 )
 
 // withRuns returns a queue with the schedules keyed and plain. Each has a done and a leased run.
@@ -37,7 +38,7 @@ func (d *driver) runsOf(name string, verb fsmpb.Verb, limit int) string {
 
 func TestRunsOfSchedules(t *testing.T) {
 	const reader = fsmpb.Verb_RECEIVE
-	small, large := withRuns(t, 100), withRuns(t, maxRunsExamined)
+	small, large := withRuns(t, 100), withRuns(t, query.MaxRunsExamined)
 	for i, c := range []struct{ got, want string }{
 		{small.runsOf("keyed", reader, 5), "[LEASED DONE] false"},
 		{small.runsOf("plain", reader, 5), "[LEASED DONE] false"},

@@ -8,13 +8,17 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fastqueue/fastqueue/fsm/access"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/codec"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
+	"github.com/fastqueue/fastqueue/fsm/query"
 )
 
 func (d *driver) search(c *fsmpb.SearchJobs, work int) *fsmpb.SearchResult {
 	v := d.fsm.View()
 	defer v.Close()
-	return v.searchQueues(&caller{can: parseRights("admin")}, c, work).GetSearch()
+	return v.SearchQueues(&access.Caller{Can: parseRights("admin")}, c, work).GetSearch()
 }
 
 func sendBodies(queue, group string, bodies ...string) *fsmpb.Command {
@@ -80,28 +84,28 @@ func TestPagesOfASearchMissNothing(t *testing.T) {
 			c.step()
 		}
 		clear(c.changed)
-		query := &fsmpb.SearchJobs{Filter: &fsmpb.MessageFilter{Group: "c17"}, WithFinished: true, Limit: uint32(2 + seed)}
+		request := &fsmpb.SearchJobs{Filter: &fsmpb.MessageFilter{Group: "c17"}, WithFinished: true, Limit: uint32(2 + seed)}
 		if seed%3 == 0 {
-			query.Filter.Group = ""
+			request.Filter.Group = ""
 		}
 		atStart, seen, last := maps.Clone(c.queueOf), map[uint64]bool{}, uint64(0)
-		for more := true; more; more = query.After != 0 {
-			page := c.search(query, []int{1, 300, maxSearchWork, maxSearchWork}[c.random.IntN(4)])
+		for more := true; more; more = request.After != 0 {
+			page := c.search(request, []int{1, 300, query.MaxSearchWork, query.MaxSearchWork}[c.random.IntN(4)])
 			for _, job := range page.Jobs {
-				if job.Number <= last || job.Queue != c.queueOf[job.Number] || query.Filter.Group != "" && !c.isOurs[job.Number] {
+				if job.Number <= last || job.Queue != c.queueOf[job.Number] || request.Filter.Group != "" && !c.isOurs[job.Number] {
 					t.Fatalf("seed %d: after job %d comes {%v}, which is in %q", seed, last, job, c.queueOf[job.Number])
 				}
 				if seen[job.Number], last = true, job.Number; c.changed[job.Number] {
 					changedAhead++
 				}
 			}
-			query.After = page.Next
+			request.After = page.Next
 			if len(seen) < len(atStart) { // or the sends could outrun the pages
 				c.step()
 			}
 		}
 		for number := range atStart {
-			if c.queueOf[number] != "" && (query.Filter.Group == "" || c.isOurs[number]) && !seen[number] {
+			if c.queueOf[number] != "" && (request.Filter.Group == "" || c.isOurs[number]) && !seen[number] {
 				t.Errorf("seed %d: the pages lack job %d", seed, number)
 			}
 		}
@@ -126,8 +130,8 @@ func TestTextIsFoundInEveryStoredForm(t *testing.T) {
 	filter := &fsmpb.MessageFilter{Text: "grüße\n"}
 	for _, when := range []string{"in memory", "on disk"} {
 		found, peeked := 0, 0
-		query, peek := &fsmpb.SearchJobs{Filter: filter, Limit: 100}, &fsmpb.PeekMessages{Queue: "q", Filter: filter, Limit: 100}
-		found += len(d.search(query, maxSearchWork).Jobs)
+		request, peek := &fsmpb.SearchJobs{Filter: filter, Limit: 100}, &fsmpb.PeekMessages{Queue: "q", Filter: filter, Limit: 100}
+		found += len(d.search(request, query.MaxSearchWork).Jobs)
 		peeked += len(d.query(&fsmpb.Query{Op: &fsmpb.Query_PeekMessages{PeekMessages: peek}}).GetPeek().Messages)
 		if found != 2*len(sizes) || peeked != found {
 			t.Errorf("%s, a search finds %d jobs and a peek %d, want %d", when, found, peeked, 2*len(sizes))
@@ -160,11 +164,11 @@ func TestSearchesAgreeWithThePlainSearch(t *testing.T) {
 			for _, filter := range []*fsmpb.MessageFilter{{Text: text}, {Text: "x", MoreTexts: []string{text}}} {
 				peek := &fsmpb.PeekMessages{Queue: "q", Filter: filter, Limit: 100}
 				peeked := d.query(&fsmpb.Query{Op: &fsmpb.Query_PeekMessages{PeekMessages: peek}}).GetPeek().Messages
-				found := d.search(&fsmpb.SearchJobs{Filter: filter, Limit: 100}, maxSearchWork).Jobs
+				found := d.search(&fsmpb.SearchJobs{Filter: filter, Limit: 100}, query.MaxSearchWork).Jobs
 				for _, jobs := range [][]*fsmpb.PeekedMessage{peeked, found} {
 					hasBody := func(m *fsmpb.PeekedMessage, body string) bool {
 						content := &fsmpb.Content{}
-						return decode(m.Message.Content, content) == nil && content.Body == body
+						return codec.Decode(m.Message.Content, content) == nil && content.Body == body
 					}
 					if !slices.EqualFunc(jobs, want, hasBody) {
 						t.Errorf("{%v} finds %d jobs, which are not the %d of the plain search", filter, len(jobs), len(want))
@@ -190,8 +194,8 @@ func TestSearchSkipsWhatCannotMatch(t *testing.T) {
 		d.apply(c)
 	}
 	d.apply(returnJobs("q", &fsmpb.MessageReturn{Receipt: &fsmpb.Receipt{Number: 49_000}, Dead: true}))
-	for _, filter := range []*fsmpb.MessageFilter{{Group: "c17"}, {Group: "c49999"}, {State: dead.Enum()}} {
-		if page := d.search(&fsmpb.SearchJobs{Filter: filter, Limit: 100}, maxSearchWork); len(page.Jobs) != 1 || page.Next != 0 {
+	for _, filter := range []*fsmpb.MessageFilter{{Group: "c17"}, {Group: "c49999"}, {State: jobstate.Dead.Enum()}} {
+		if page := d.search(&fsmpb.SearchJobs{Filter: filter, Limit: 100}, query.MaxSearchWork); len(page.Jobs) != 1 || page.Next != 0 {
 			t.Errorf("the first page for {%v} has %d jobs, and the next %d", filter, len(page.Jobs), page.Next)
 		}
 	}
@@ -207,8 +211,8 @@ func TestSearchesAndPeeksDoNotWaitForEachOther(t *testing.T) {
 	search := &fsmpb.Query{Op: &fsmpb.Query_SearchJobs{SearchJobs: &fsmpb.SearchJobs{Limit: 1}}}
 	peek := &fsmpb.Query{Op: &fsmpb.Query_PeekMessages{PeekMessages: &fsmpb.PeekMessages{Queue: "q", Limit: 1}}}
 	for running, other := range map[*fsmpb.Query]*fsmpb.Query{search: peek, peek: search} {
-		end := d.fsm.turnsOf(running).take(&fsmpb.Principal{User: 1})
-		if turns := d.fsm.turnsOf(other); !turns.TryLock() {
+		end := d.fsm.TurnsOf(running).Take(&fsmpb.Principal{User: 1})
+		if turns := d.fsm.TurnsOf(other); !turns.TryLock() {
 			t.Fatalf("{%v} waits for {%v}", other, running)
 		} else {
 			turns.Unlock()

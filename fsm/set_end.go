@@ -8,18 +8,17 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/codec"
+	"github.com/fastqueue/fastqueue/fsm/internal/queuestate"
+	"github.com/fastqueue/fastqueue/fsm/limits"
+	"github.com/fastqueue/fastqueue/fsm/query"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
 // SetAttribute is the attribute in which the message of a set has the name and the counts, as a JSON object.
 const SetAttribute = "fastqueue.set"
-
-// A set that cannot send its message waits a quarter of the time for which it has failed, within these bounds.
-const (
-	firstSetRetry   = 1_000 // ms
-	longestSetRetry = 60_000
-)
 
 // cancelGraceMS is how long a cancelled job can run: its worker learns of the cancel within 2 seconds, and kills a command 10 seconds later.
 const cancelGraceMS = 15_000
@@ -27,7 +26,7 @@ const cancelGraceMS = 15_000
 // awaitQuiet runs before running members of sets are cancelled, so that no message of a set arrives while they still work.
 func (s *state) awaitQuiet(sets ...*set) {
 	for _, t := range sets {
-		t.rec.QuietMs = s.now + cancelGraceMS
+		t.rec.QuietMs = s.Now + cancelGraceMS
 	}
 }
 
@@ -36,20 +35,17 @@ func hasExpired(t *fsmpb.Set) bool { return t.EndedMs != 0 && t.SealedMs == 0 }
 
 func hasLostMessage(t *fsmpb.Set) bool { return hasExpired(t) && t.HasMessage && t.Total > 0 }
 
-// isComplete reports whether a set must send its message now.
-func isComplete(t *fsmpb.Set) bool { return t.SealedMs != 0 && t.EndedMs == 0 && len(t.Open) == 0 }
-
 // endSets ends the sets whose last members have ended. It runs after each command, because the command may also have sent follow-up
 // jobs, or may be deleting the queue of the set.
 func (s *state) endSets() {
 	for _, t := range s.sets.complete {
 		switch {
-		case s.sets.byID[t.rec.Id] != t || !isComplete(t.rec):
+		case s.sets.byID[t.rec.Id] != t || !query.IsComplete(t.rec):
 		case s.sets.sent < s.budget.setsPerEntry:
 			s.sets.sent++
 			s.tryToEnd(t)
 		default:
-			s.scheduleSet(t, s.now)
+			s.scheduleSet(t, s.Now)
 		}
 	}
 	clear(s.sets.complete)
@@ -58,10 +54,10 @@ func (s *state) endSets() {
 
 // tryToEnd sends the message of a set that is complete. If the queue rejects it, a timer tries again.
 func (s *state) tryToEnd(t *set) {
-	if !isComplete(t.rec) {
+	if !query.IsComplete(t.rec) {
 		return
 	}
-	if t.rec.QuietMs > s.now {
+	if t.rec.QuietMs > s.Now {
 		s.scheduleSet(t, t.rec.QuietMs)
 		return
 	}
@@ -70,7 +66,7 @@ func (s *state) tryToEnd(t *set) {
 		s.endSet(t)
 		return
 	}
-	s.scheduleSet(t, s.now+min(max((s.now-t.rec.FailingMs)/4, firstSetRetry), longestSetRetry))
+	s.scheduleSet(t, s.Now+min(max((s.Now-t.rec.FailingMs)/4, queuestate.FirstSetRetry), queuestate.LongestSetRetry))
 }
 
 // sendSetMessage sends the message of a set, if it has one. It has no deduplication key, so it is never taken for a duplicate.
@@ -79,17 +75,17 @@ func (s *state) sendSetMessage(t *set) *fsmpb.Error {
 		return nil
 	}
 	q := s.queues[t.rec.Queue]
-	if q == nil || !q.storesJobs() || q.rec.SelfRegistered != t.rec.SelfRegistered {
+	if q == nil || !q.storesJobs() || q.Rec.SelfRegistered != t.rec.SelfRegistered {
 		return setNoQueue(t.rec.Queue)
 	}
 	if q.isFull() {
 		return queueFull(q)
 	}
-	if err := q.overQuota(CodeQueueFull, forWorkers); err != nil {
+	if err := q.overQuota(errcode.QueueFull, queuestate.ForWorkers); err != nil {
 		return err
 	}
 	key, m := store.SetMessageKey(t.rec.Id), &fsmpb.NewMessage{}
-	s.decode(key, s.storedRecord(key), m)
+	s.Decode(key, s.StoredRecord(key), m)
 	m = withCounts(m, t.rec)
 	if err := s.unsendable(q, m); err != nil {
 		return err
@@ -102,7 +98,7 @@ func (s *state) sendSetMessage(t *set) *fsmpb.Error {
 // withCounts returns the message of a set with SetAttribute. Nodes accept only names that need no escapes in JSON.
 func withCounts(m *fsmpb.NewMessage, t *fsmpb.Set) *fsmpb.NewMessage {
 	content := &fsmpb.Content{}
-	if decode(m.Content, content) != nil { // no client can send this
+	if codec.Decode(m.Content, content) != nil { // no client can send this
 		return m
 	}
 	counts := fmt.Sprintf(`{"name":"%s","total":%d,"done":%d,"dead":%d,"cancelled":%d,"expired":%d}`, t.Name, t.Total, t.Done, t.Dead, t.Cancelled, t.Expired)
@@ -123,7 +119,7 @@ func largestCounts(name string) *fsmpb.Set {
 func (s *state) setError(t *set, err *fsmpb.Error) {
 	switch had := t.rec.Error != nil; {
 	case err != nil && !had:
-		t.rec.FailingMs = s.now
+		t.rec.FailingMs = s.Now
 		s.sets.failing++
 	case err == nil && had:
 		t.rec.FailingMs = 0
@@ -134,26 +130,26 @@ func (s *state) setError(t *set, err *fsmpb.Error) {
 
 // endSet ends a set that has sent its message or has expired.
 func (s *state) endSet(t *set) {
-	s.needs.addSet(t.rec, -1)
-	t.rec.EndedMs = s.now
+	s.needs.AddSet(t.rec, -1)
+	t.rec.EndedMs = s.Now
 	s.sets.countEnd(t.rec)
 	if t.rec.HasMessage {
-		s.batch.Delete(store.SetMessageKey(t.rec.Id))
+		s.Batch.Delete(store.SetMessageKey(t.rec.Id))
 	}
-	s.scheduleSet(t, s.now+SetLifetime.Milliseconds())
+	s.scheduleSet(t, s.Now+limits.SetLifetime.Milliseconds())
 	s.changes.Subjects = append(s.changes.Subjects, Subject{Name: t.rec.Name})
 }
 
 // setDue handles the only timer of a set.
 func (s *state) setDue(t *set) {
 	s.sets.touch(t)
-	idleUntil := max(t.rec.CreatedMs, t.rec.JoinedMs) + SetIdleTime.Milliseconds()
+	idleUntil := max(t.rec.CreatedMs, t.rec.JoinedMs) + limits.SetIdleTime.Milliseconds()
 	switch {
 	case t.rec.EndedMs != 0:
 		s.dropSet(t)
 	case t.rec.SealedMs != 0:
 		s.tryToEnd(t)
-	case idleUntil > s.now:
+	case idleUntil > s.Now:
 		s.scheduleSet(t, idleUntil)
 	default:
 		s.endSet(t)

@@ -5,24 +5,23 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/fastqueue/fastqueue/fsm/access"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
+	"github.com/fastqueue/fastqueue/fsm/query"
 )
 
 // The counters of a set change in the command that changes a member.
 
-// OpenMembers returns the number of members that have not ended.
-func OpenMembers(t *fsmpb.Set) uint64 {
-	return t.GetTotal() - t.GetDone() - t.GetDead() - t.GetCancelled() - t.GetExpired()
-}
-
 // setToJoin returns the set that a new message joins, or nil. parent is the job that the message follows, or nil. A follow-up job does
 // not fail because its set is over, since its parent could then never finish. It fails if its set is missing, as after a typo.
-func (s *state) setToJoin(by *caller, name string, parent *message) (*set, *fsmpb.Error) {
+func (s *state) setToJoin(by *access.Caller, name string, parent *jobstate.Message) (*set, *fsmpb.Error) {
 	if name == "" {
 		return nil, nil
 	}
 	t, err := s.setFor(by, name)
-	followsMember := t != nil && parent != nil && parent.set == t.rec.Id
+	followsMember := t != nil && parent != nil && parent.Set == t.rec.Id
 	switch {
 	case parent != nil && t == nil && !s.hasLostSet(parent):
 		return nil, err
@@ -31,20 +30,20 @@ func (s *state) setToJoin(by *caller, name string, parent *message) (*set, *fsmp
 	case err != nil:
 		return nil, err
 	case hasExpired(t.rec):
-		return nil, reject(CodeSetExpired)
+		return nil, errcode.Reject(errcode.SetExpired)
 	case t.rec.SealedMs != 0 && !followsMember:
-		return nil, reject(CodeSetSealed)
+		return nil, errcode.Reject(errcode.SetSealed)
 	}
 	return t, nil
 }
 
 // hasLostSet reports whether the set of a job was deleted. The job still passes on its name, which is no mistake.
-func (s *state) hasLostSet(m *message) bool { return m.set != 0 && s.sets.byID[m.set] == nil }
+func (s *state) hasLostSet(m *jobstate.Message) bool { return m.Set != 0 && s.sets.byID[m.Set] == nil }
 
 // join counts a new member in a queue.
 func (s *state) join(t *set, q *queue) {
 	t.rec.Total++
-	t.rec.JoinedMs = s.now
+	t.rec.JoinedMs = s.Now
 	s.countOpen(t, q, 1)
 }
 
@@ -56,7 +55,7 @@ func (s *state) counting(id uint64) *set {
 	return nil
 }
 
-func (s *state) memberChanges(m *message, c *change) {
+func (s *state) memberChanges(m *jobstate.Message, c *change) {
 	for _, t := range s.setsOf(m) {
 		if c.ends() {
 			s.memberEnds(t, c.from, m, c.outcome)
@@ -65,26 +64,26 @@ func (s *state) memberChanges(m *message, c *change) {
 		}
 	}
 	if c.dies() && c.moves() { // in a dead-letter queue, it is no member
-		m.set, m.guestOf = 0, ""
+		m.Set, m.GuestOf = 0, ""
 	}
 }
 
 // memberEnds counts a message that is about to be done, cancelled or expired. A dead member has ended before, and counts again only if
 // its worker has finished it after all.
-func (s *state) memberEnds(t *set, q *queue, m *message, how fsmpb.MessageState) {
+func (s *state) memberEnds(t *set, q *queue, m *jobstate.Message, how fsmpb.MessageState) {
 	switch {
-	case m.state == dead && how != done:
+	case m.State == jobstate.Dead && how != jobstate.Done:
 		return
-	case m.state == dead:
+	case m.State == jobstate.Dead:
 		s.sets.touch(t)
 		t.rec.Dead--
 	default:
 		s.countOpen(t, q, -1)
 	}
 	switch how {
-	case done:
+	case jobstate.Done:
 		t.rec.Done++
-	case cancelled:
+	case jobstate.Cancelled:
 		t.rec.Cancelled++
 	default:
 		t.rec.Expired++
@@ -92,8 +91,8 @@ func (s *state) memberEnds(t *set, q *queue, m *message, how fsmpb.MessageState)
 }
 
 // memberReturns counts a message that has left its state in q, and continues in the queue to.
-func (s *state) memberReturns(t *set, q, to *queue, m *message, died bool) {
-	wasDead := m.state == dead
+func (s *state) memberReturns(t *set, q, to *queue, m *jobstate.Message, died bool) {
+	wasDead := m.State == jobstate.Dead
 	if wasDead == died && (died || to == q) {
 		return
 	}
@@ -111,13 +110,13 @@ func (s *state) memberReturns(t *set, q, to *queue, m *message, died bool) {
 
 // cancelMembers counts all open members in a queue as cancelled, without reading them.
 func (s *state) cancelMembers(q *queue) {
-	affected := s.sets.byQueue[q.rec.Id]
+	affected := s.sets.byQueue[q.Rec.Id]
 	for _, id := range slices.Sorted(maps.Keys(affected)) {
 		t := affected[id]
 		i, _ := t.openIn(q)
 		n := t.rec.Open[i].Count
 		t.rec.Cancelled += n
-		if q.rec.Leased > 0 {
+		if q.Rec.Leased > 0 {
 			s.awaitQuiet(t)
 		}
 		s.countOpen(t, q, -int64(n))
@@ -126,25 +125,25 @@ func (s *state) cancelMembers(q *queue) {
 
 // openIn returns the position of a queue in Set.open, or where it belongs.
 func (t *set) openIn(q *queue) (int, bool) {
-	return slices.BinarySearchFunc(t.rec.Open, q.rec.Id, func(o *fsmpb.OpenMembers, id uint64) int { return cmp.Compare(o.Queue, id) })
+	return slices.BinarySearchFunc(t.rec.Open, q.Rec.Id, func(o *fsmpb.OpenMembers, id uint64) int { return cmp.Compare(o.Queue, id) })
 }
 
 // countOpen adds n to the open members of a set in a queue.
 func (s *state) countOpen(t *set, q *queue, n int64) {
 	s.sets.touch(t)
 	s.touch(q)
-	q.rec.Members += uint64(n)
+	q.Rec.Members += uint64(n)
 	i, found := t.openIn(q)
 	if !found {
-		t.rec.Open = slices.Insert(t.rec.Open, i, &fsmpb.OpenMembers{Queue: q.rec.Id})
-		s.sets.link(t, q.rec.Id)
+		t.rec.Open = slices.Insert(t.rec.Open, i, &fsmpb.OpenMembers{Queue: q.Rec.Id})
+		s.sets.link(t, q.Rec.Id)
 		s.setError(t, nil) // it is no longer complete
 	}
 	if t.rec.Open[i].Count += uint64(n); t.rec.Open[i].Count > 0 {
 		return
 	}
-	s.sets.unlink(t, q.rec.Id)
-	if t.rec.Open = slices.Delete(t.rec.Open, i, i+1); isComplete(t.rec) {
+	s.sets.unlink(t, q.Rec.Id)
+	if t.rec.Open = slices.Delete(t.rec.Open, i, i+1); query.IsComplete(t.rec) {
 		s.sets.complete = append(s.sets.complete, t)
 	}
 }

@@ -5,7 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 func TestNewSetAtTheLimitReplacesTheOneThatEndedFirst(t *testing.T) {
@@ -13,7 +15,7 @@ func TestNewSetAtTheLimitReplacesTheOneThatEndedFirst(t *testing.T) {
 	defer d.close()
 	d.apply(createQueue("q"), createSet("running", "q"), createSet("second", "q"), createSet("first", "q"), sealSet("first"))
 	d.apply(sealSet("second"))
-	for i, all := uint64(1<<32), d.fsm.state.sets.byID; len(all) < MaxSets; i++ {
+	for i, all := uint64(1<<32), d.fsm.state.sets.byID; len(all) < limits.MaxSets; i++ {
 		all[i] = nil
 	}
 	for _, gone := range []string{"first", "second"} {
@@ -24,10 +26,10 @@ func TestNewSetAtTheLimitReplacesTheOneThatEndedFirst(t *testing.T) {
 			t.Fatalf("a new set gets %v, and %s is %v", r, gone, d.set(gone))
 		}
 	}
-	if r := d.apply(createSet("one-more", "q"))[0]; r.Error.GetCode() != CodeTooManySets || d.set("running") == nil {
+	if r := d.apply(createSet("one-more", "q"))[0]; r.Error.GetCode() != errcode.TooManySets || d.set("running") == nil {
 		t.Errorf("without a set that has ended, a new one gets %v", r)
 	}
-	d.now += SetLifetime.Milliseconds() // the timers of the replaced sets must be gone
+	d.now += limits.SetLifetime.Milliseconds() // the timers of the replaced sets must be gone
 	d.apply()
 }
 
@@ -76,7 +78,7 @@ func TestOneCallerCannotTakeAllSets(t *testing.T) {
 			t.Errorf("%s: got %q, want %q", command, got, result)
 		}
 	}
-	const created, overShare = "takes members", CodeTooManyOwnSets
+	const created, overShare = "takes members", errcode.TooManyOwnSets
 	s.run("create-queue q\nregister ada can=send:q\nregister bob can=send:q\ncreate-set a1 q as=ada\ncreate-set admin1 q\n----")
 	all := &s.fsm.state.sets
 	for _, own := range all.byCreator {
@@ -87,13 +89,13 @@ func TestOneCallerCannotTakeAllSets(t *testing.T) {
 	want("create-set b1 q as=bob", created)
 
 	s.run("seal-set b1\ntick 1s\nseal-set a1\n----")
-	for i := uint64(1 << 32); len(all.byID) < MaxSets; i++ {
+	for i := uint64(1 << 32); len(all.byID) < limits.MaxSets; i++ {
 		all.byID[i] = nil
 	}
 	want("create-set a2 q as=ada", created)
-	want("set a1", CodeSetNotFound)
+	want("set a1", errcode.SetNotFound)
 	want("set b1", "has ended")
 	want("create-set a3 q as=ada", overShare)
 	want("create-set b2 q as=bob", created)
-	want("set b1", CodeSetNotFound)
+	want("set b1", errcode.SetNotFound)
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
 )
 
 // A handler without compensations cleans up by catching a failure or its stop. These rules keep
@@ -22,15 +23,15 @@ const (
 // for a clean-up, and further calls up to the next wait unless the job has called their queue before.
 // So a refund and the release of a seat both happen, but one failed page does not make a loop over
 // 100 pages unstoppable.
-func (s *state) isCleanUpCall(q *queue, m *message, w *fsmpb.Wait) bool {
-	if w.Kind != fsmpb.StepKind_CALL || w.Rollback != nil || m.isUnsettled() {
+func (s *state) isCleanUpCall(q *queue, m *jobstate.Message, w *fsmpb.Wait) bool {
+	if w.Kind != fsmpb.StepKind_CALL || w.Rollback != nil || m.IsUnsettled() {
 		return false
 	}
 	hasCalled, hasFailed := false, false
 	for position, e := range s.stepsBackward(q, m) {
 		isCall := e.Kind == fsmpb.StepKind_CALL
 		switch {
-		case isVoid(e):
+		case jobstate.IsVoid(e):
 		case hasFailed:
 			if isCall && e.Queue == w.Queue {
 				return false
@@ -51,8 +52,8 @@ func (s *state) isCleanUpCall(q *queue, m *message, w *fsmpb.Wait) bool {
 
 // swallowsStop reports whether a loop goes on after its stop. A clean-up can repeat the stopped
 // wait once, for example for a late payment, so the wait must have timed out since the stop.
-func (s *state) swallowsStop(q *queue, m *message, w *fsmpb.Wait) bool {
-	if m.stop != stopRecorded || !w.Stoppable || m.source != "" {
+func (s *state) swallowsStop(q *queue, m *jobstate.Message, w *fsmpb.Wait) bool {
+	if m.Stop != jobstate.StopRecorded || !w.Stoppable || m.Source != "" {
 		return false
 	}
 	hasLooped := false
@@ -64,7 +65,7 @@ func (s *state) swallowsStop(q *queue, m *message, w *fsmpb.Wait) bool {
 }
 
 // failSwallowedStop makes a job dead instead of beginning its wait.
-func (s *state) failSwallowedStop(q *queue, m *message, w *fsmpb.Wait) {
+func (s *state) failSwallowedStop(q *queue, m *jobstate.Message, w *fsmpb.Wait) {
 	s.leave(q, m)
 	s.kill(q, m, fmt.Sprintf(stopSwallowedError, w.Name))
 }
@@ -72,20 +73,20 @@ func (s *state) failSwallowedStop(q *queue, m *message, w *fsmpb.Wait) {
 // needsCleanUp reports whether only a child itself can undo its steps, because its call has no
 // compensation. If its parent gives it up, it gets its stop and one more run. If that run fails, the
 // child is dead instead of cancelled, so the parent's timeout still holds.
-func (s *state) needsCleanUp(q *queue, m *message) bool {
-	if !m.began || m.child != openChild {
+func (s *state) needsCleanUp(q *queue, m *jobstate.Message) bool {
+	if !m.Began || m.Child != jobstate.OpenChild {
 		return false
 	}
-	parent := s.content(q, m.number).Parent
+	parent := s.content(q, m.Number).Parent
 	in, p := s.locateParent(parent)
-	return in == nil || s.stepNamed(in, &p, compensationPrefix+parent.Call) == nil
+	return in == nil || s.stepNamed(in, &p, jobstate.CompensationPrefix+parent.Call) == nil
 }
 
 // staysDead reports whether a dead child outlasts its parent, so that an operator sees its steps.
 // The rollback of a parent has undone them, unless the child had a stop to handle.
-func (s *state) staysDead(q *queue, m *message, hasRolledBack bool) bool {
+func (s *state) staysDead(q *queue, m *jobstate.Message, hasRolledBack bool) bool {
 	if s.awaitsRetry(q, m) {
 		return true
 	}
-	return m.began && !m.isSaga() && (!hasRolledBack || m.stop != noStop)
+	return m.Began && !m.IsSaga() && (!hasRolledBack || m.Stop != jobstate.NoStop)
 }

@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
 )
 
 // A charge can time out after it has taken the money. If the handler then uses a second bank and
@@ -17,20 +19,20 @@ const jobCommittedError = `job_committed: the job %s in %s has committed, althou
 	"Otherwise delete it"
 
 // commit ends the saga of a job whose commit has succeeded.
-func (s *state) commit(q *queue, m *message) {
-	if m.compensations > 0 {
+func (s *state) commit(q *queue, m *jobstate.Message) {
+	if m.Compensations > 0 {
 		for _, c := range s.heldJobs(q, m) {
 			if c.canBeSent() && s.isInDoubt(q, m, c.entry.Name) {
 				s.storeDead(q, m, c)
 			}
 		}
 	}
-	m.commit()
+	m.Commit()
 }
 
 // isInDoubt reports whether a step or call has not succeeded, and may still have had an effect. It
 // had none if it has given up, or if all its children have given up before their first step.
-func (s *state) isInDoubt(q *queue, m *message, name string) bool {
+func (s *state) isInDoubt(q *queue, m *jobstate.Message, name string) bool {
 	saved := s.stepNamed(q, m, name)
 	switch {
 	case saved == nil:
@@ -43,28 +45,25 @@ func (s *state) isInDoubt(q *queue, m *message, name string) bool {
 		e := one.outcome
 		hasGivenUp := strings.HasPrefix(e.Error, "dead: ") && !e.Technical
 		hasFailed = hasFailed || e.Error != ""
-		mayHaveEffect = mayHaveEffect || !hasGivenUp || s.link(m.number, e.Child).GetBegan()
+		mayHaveEffect = mayHaveEffect || !hasGivenUp || s.link(m.Number, e.Child).GetBegan()
 	}
 	return hasFailed && mayHaveEffect
 }
 
 // storeDead sends a compensation that is dead from the start.
-func (s *state) storeDead(q *queue, m *message, c heldJob) {
+func (s *state) storeDead(q *queue, m *jobstate.Message, c heldJob) {
 	c.job.DelayS = new(uint32(0))
 	s.sendCompensation(q, m, c, admission{neverExpires: true})
 	sent := s.listed(c.to, c.entry.Child)
 	s.leave(c.to, &sent)
-	s.kill(c.to, &sent, fmt.Sprintf(jobCommittedError, MessageID(m.number), q.rec.Name, c.entry.Name))
+	s.kill(c.to, &sent, fmt.Sprintf(jobCommittedError, jobid.Format(m.Number), q.Rec.Name, c.entry.Name))
 }
-
-// awaitsDecision reports whether storeDead has stored a job. No other one is dead before its first delivery.
-func (m *message) awaitsDecision() bool { return m.state == dead && m.deliveries == 0 }
 
 // hadNoEffect reports whether no child of a failed commit was ever delivered, for example because
 // their queue was paused until the call's timeout. The children of a repeated call look new, but
 // their predecessors have run.
-func (s *state) hadNoEffect(q *queue, m *message) bool {
-	call := s.stepNamed(q, m, m.commitName)
+func (s *state) hadNoEffect(q *queue, m *jobstate.Message) bool {
+	call := s.stepNamed(q, m, m.CommitName)
 	for _, one := range s.itemsOf(q, m, call) {
 		if !one.outcome.NoEffect {
 			return false

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
@@ -13,86 +14,86 @@ import (
 // link returns the link from a parent to a child, or nil.
 func (s *state) link(parent, child uint64) *fsmpb.Link {
 	key := store.LinkKey(parent, child)
-	value, ok := s.batch.Get(key)
+	value, ok := s.Batch.Get(key)
 	if !ok {
 		return nil
 	}
 	link := &fsmpb.Link{}
-	s.decode(key, value, link)
+	s.Decode(key, value, link)
 	return link
 }
 
 // addLink gives a parent a new link. The caller stores the state of the parent.
-func (s *state) addLink(q *queue, parent *message, child uint64, link *fsmpb.Link) {
-	if parent.links == 0 {
-		s.batch.Add(store.FamilyKey(parent.number), s.encode(&fsmpb.Family{Queue: q.rec.Id}))
-		s.addToList(s.parentsIn(q), parent.number, nil)
+func (s *state) addLink(q *queue, parent *jobstate.Message, child uint64, link *fsmpb.Link) {
+	if parent.Links == 0 {
+		s.Batch.Add(store.FamilyKey(parent.Number), s.Encode(&fsmpb.Family{Queue: q.Rec.Id}))
+		s.addToList(s.parentsIn(q), parent.Number, nil)
 	}
-	parent.links++
-	s.batch.Add(store.LinkKey(parent.number, child), s.encode(link))
+	parent.Links++
+	s.Batch.Add(store.LinkKey(parent.Number, child), s.Encode(link))
 }
 
 // removeLink returns the link that it has removed, or nil. The caller stores the state of the parent.
-func (s *state) removeLink(q *queue, parent *message, child uint64) *fsmpb.Link {
-	if parent.links == 0 {
+func (s *state) removeLink(q *queue, parent *jobstate.Message, child uint64) *fsmpb.Link {
+	if parent.Links == 0 {
 		return nil
 	}
-	link := s.link(parent.number, child)
+	link := s.link(parent.Number, child)
 	if link == nil {
 		return nil
 	}
-	s.batch.Delete(store.LinkKey(parent.number, child))
-	parent.links--
-	if parent.links == 0 {
-		s.batch.Delete(store.FamilyKey(parent.number))
-		s.removeFromList(s.parentsIn(q), parent.number)
+	s.Batch.Delete(store.LinkKey(parent.Number, child))
+	parent.Links--
+	if parent.Links == 0 {
+		s.Batch.Delete(store.FamilyKey(parent.Number))
+		s.removeFromList(s.parentsIn(q), parent.Number)
 	}
 	return link
 }
 
 // childMoves points the link to a child at its new queue, and also a report of this command.
-func (s *state) childMoves(m *message, c *change) {
-	parent := s.content(c.from, m.number).Parent.GetNumber()
-	if link := s.link(parent, m.number); link != nil {
-		link.Queue = c.to.rec.Id
-		s.batch.Set(store.LinkKey(parent, m.number), s.encode(link))
+func (s *state) childMoves(m *jobstate.Message, c *change) {
+	parent := s.content(c.from, m.Number).Parent.GetNumber()
+	if link := s.link(parent, m.Number); link != nil {
+		link.Queue = c.to.Rec.Id
+		s.Batch.Set(store.LinkKey(parent, m.Number), s.Encode(link))
 	}
-	for i := 0; m.child == reportedChild && i < len(s.reports); i++ {
-		if s.reports[i].child == m.number {
-			s.reports[i].nowIn = c.to.rec.Id
+	for i := 0; m.Child == jobstate.ReportedChild && i < len(s.reports); i++ {
+		if s.reports[i].child == m.Number {
+			s.reports[i].nowIn = c.to.Rec.Id
 		}
 	}
 }
 
 // childBegins notes a step or wait of a child whose end may not report it: a bound child can be
 // purged, and a redone one has reported already.
-func (s *state) childBegins(q *queue, m *message) {
-	key, parent := store.ChildKey(q.rec.Steps.GetChildList(), m.number), &fsmpb.Parent{}
-	if m.child == reportedChild {
-		parent = s.content(q, m.number).Parent
-	} else if s.decode(key, s.storedRecord(key), parent); parent.Call == "" {
+func (s *state) childBegins(q *queue, m *jobstate.Message) {
+	key, parent := store.ChildKey(q.Rec.Steps.GetChildList(), m.Number), &fsmpb.Parent{}
+	if m.Child == jobstate.ReportedChild {
+		parent = s.content(q, m.Number).Parent
+	} else if s.Decode(key, s.StoredRecord(key), parent); parent.Call == "" {
 		return
 	}
-	if link := s.link(parent.Number, m.number); link != nil {
+	if link := s.link(parent.Number, m.Number); link != nil {
 		link.Began = true
-		s.batch.Set(store.LinkKey(parent.Number, m.number), s.encode(link))
+		s.Batch.Set(store.LinkKey(parent.Number, m.Number), s.Encode(link))
 	}
 }
 
 // family returns the record of a parent with links, or nil.
 func (s *state) family(parent uint64) *fsmpb.Family {
 	key := store.FamilyKey(parent)
-	value, ok := s.batch.Get(key)
+	value, ok := s.Batch.Get(key)
 	if !ok {
 		return nil
 	}
 	family := &fsmpb.Family{}
-	s.decode(key, value, family)
+	s.Decode(key, value, family)
 	return family
 }
 
 // locateParent is locate for the parent of a child.
-func (s *state) locateParent(p *fsmpb.Parent) (*queue, message) {
+func (s *state) locateParent(p *fsmpb.Parent) (*queue, jobstate.Message) {
 	if family := s.family(p.GetNumber()); family != nil {
 		return s.locate(s.byID[family.Queue], p.Number)
 	}
@@ -100,17 +101,17 @@ func (s *state) locateParent(p *fsmpb.Parent) (*queue, message) {
 }
 
 // waitingParent returns the parent that waits for m. Otherwise it returns no queue.
-func (s *state) waitingParent(q *queue, m *message) (*queue, message) {
-	if m.child != openChild {
-		return nil, message{}
+func (s *state) waitingParent(q *queue, m *jobstate.Message) (*queue, jobstate.Message) {
+	if m.Child != jobstate.OpenChild {
+		return nil, jobstate.Message{}
 	}
-	key, named := store.ChildKey(q.rec.Steps.GetChildList(), m.number), &fsmpb.Parent{}
-	s.decode(key, s.storedRecord(key), named)
+	key, named := store.ChildKey(q.Rec.Steps.GetChildList(), m.Number), &fsmpb.Parent{}
+	s.Decode(key, s.StoredRecord(key), named)
 	return s.locateParent(named)
 }
 
 // rootOf returns the topmost job that waits for m through its children, or m itself.
-func (s *state) rootOf(q *queue, m *message) (*queue, *message) {
+func (s *state) rootOf(q *queue, m *jobstate.Message) (*queue, *jobstate.Message) {
 	for range maxCycleSearch {
 		in, parent := s.waitingParent(q, m)
 		if in == nil {
@@ -122,29 +123,29 @@ func (s *state) rootOf(q *queue, m *message) (*queue, *message) {
 }
 
 // parentChanges follows a job with links to another queue, or leaves its links to a timer.
-func (s *state) parentChanges(m *message, c *change) {
+func (s *state) parentChanges(m *jobstate.Message, c *change) {
 	switch {
 	case c.ends():
-		s.removeFromList(s.parentsIn(c.from), m.number)
-		s.endFamily(m.number, &fsmpb.Family{RolledBack: m.phase == sagaRolledBack})
-		m.links = 0
+		s.removeFromList(s.parentsIn(c.from), m.Number)
+		s.endFamily(m.Number, &fsmpb.Family{RolledBack: m.Phase == jobstate.SagaRolledBack})
+		m.Links = 0
 	case c.moves():
-		s.removeFromList(s.parentsIn(c.from), m.number)
-		s.addToList(s.parentsIn(c.to), m.number, nil)
-		s.batch.Set(store.FamilyKey(m.number), s.encode(&fsmpb.Family{Queue: c.to.rec.Id}))
+		s.removeFromList(s.parentsIn(c.from), m.Number)
+		s.addToList(s.parentsIn(c.to), m.Number, nil)
+		s.Batch.Set(store.FamilyKey(m.Number), s.Encode(&fsmpb.Family{Queue: c.to.Rec.Id}))
 	}
 }
 
 // endFamily sets the timer that releases the children of a parent.
 func (s *state) endFamily(parent uint64, family *fsmpb.Family) {
-	s.batch.Set(store.FamilyKey(parent), s.encode(family))
-	s.addDue(store.Due{At: s.now, Kind: store.DueFamily, Owner: parent})
+	s.Batch.Set(store.FamilyKey(parent), s.Encode(family))
+	s.addDue(store.Due{At: s.Now, Kind: store.DueFamily, Owner: parent})
 }
 
 // linkedChildren returns up to most children of a parent, from a number on.
 func (s *state) linkedChildren(parent, from uint64, most int) (children []uint64) {
 	lower, upper := store.Links(parent, from)
-	s.batch.Scan(lower, upper, func(key, _ []byte) bool {
+	s.Batch.Scan(lower, upper, func(key, _ []byte) bool {
 		children = append(children, store.Number(key))
 		return len(children) < most
 	})
@@ -163,10 +164,10 @@ func (s *state) familyDue(parent uint64) (handled int) {
 			return i + s.withdrawn
 		}
 		link := s.link(parent, number)
-		s.batch.Delete(store.LinkKey(parent, number))
+		s.Batch.Delete(store.LinkKey(parent, number))
 		s.release(link, number, family.RolledBack)
 	}
-	s.batch.Delete(store.FamilyKey(parent))
+	s.Batch.Delete(store.FamilyKey(parent))
 	return max(1, len(children)+s.withdrawn)
 }
 
@@ -177,31 +178,31 @@ func (s *state) release(link *fsmpb.Link, number uint64, hasRolledBack bool) {
 		return
 	}
 	switch q, m := s.locate(s.byID[link.Queue], number); {
-	case q == nil || m.source != "":
-	case m.child == openChild && (m.counted || m.isSaga() || q.isInterruptible(&m)) && (m.began || m.state == leased):
-		if !m.began {
-			m.forbidRetry()
+	case q == nil || m.Source != "":
+	case m.Child == jobstate.OpenChild && (m.Counted || m.IsSaga() || q.IsInterruptible(&m)) && (m.Began || m.State == jobstate.Leased):
+		if !m.Began {
+			m.ForbidRetry()
 		}
-		s.stopJob(q, &m, stopText(stopByParent, ""))
-	case m.child == openChild || m.state == dead && !s.staysDead(q, &m, hasRolledBack):
+		s.stopJob(q, &m, jobstate.StopText(stopByParent, ""))
+	case m.Child == jobstate.OpenChild || m.State == jobstate.Dead && !s.staysDead(q, &m, hasRolledBack):
 		s.discardChild(q, &m)
 	}
 }
 
 // awaitsRetry reports whether a child has died while it cleaned up after its stop. It then outlasts
 // its parent, and a retry continues the clean-up.
-func (s *state) awaitsRetry(q *queue, m *message) bool {
-	if m.state != dead || m.stop != stopRecorded || m.isSaga() || m.source != "" {
+func (s *state) awaitsRetry(q *queue, m *jobstate.Message) bool {
+	if m.State != jobstate.Dead || m.Stop != jobstate.StopRecorded || m.IsSaga() || m.Source != "" {
 		return false
 	}
-	return s.hasQueueOfJobs(s.content(q, m.number).Parent.GetQueue())
+	return s.hasQueueOfJobs(s.content(q, m.Number).Parent.GetQueue())
 }
 
 // discardChild ends a child that its parent no longer needs.
-func (s *state) discardChild(q *queue, m *message) {
-	if m.isSaga() { // a cancel would erase its compensations
-		s.stopJob(q, m, stopText(stopByParent, ""))
+func (s *state) discardChild(q *queue, m *jobstate.Message) {
+	if m.IsSaga() { // a cancel would erase its compensations
+		s.stopJob(q, m, jobstate.StopText(stopByParent, ""))
 	} else {
-		s.finish(q, m, cancelled, "")
+		s.finish(q, m, jobstate.Cancelled, "")
 	}
 }

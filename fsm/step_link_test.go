@@ -6,14 +6,17 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
-// callChildren lets each of the received jobs of the queue q call MaxChildren jobs in parts.
+// callChildren lets each of the received jobs of the queue q call limits.MaxChildren jobs in parts.
 func (d *driver) callChildren(received *fsmpb.Result) {
 	for _, r := range receiptsOf(received.GetReceive()) {
 		w := &fsmpb.Wait{Kind: fsmpb.StepKind_CALL, Name: "all", Queue: "parts"}
-		w.Children = send("", MaxChildren).GetSendMessage().Messages
+		w.Children = send("", limits.MaxChildren).GetSendMessage().Messages
 		result := d.apply(returnJobs("q", &fsmpb.MessageReturn{Receipt: r, Wait: w}))[0]
 		if err := result.GetReturn().Messages[0].Error; err != nil {
 			d.tb.Fatal(err)
@@ -35,12 +38,12 @@ func endParents(tb testing.TB, how string, parents int) (slowest time.Duration) 
 	if how == "purge" {
 		commands[0].Op = &fsmpb.Command_PurgeQueue{PurgeQueue: &fsmpb.PurgeQueue{Name: "q"}}
 	}
-	for parts, entries := d.fsm.state.queues["parts"], 0; parts.length() > 0; entries++ {
-		before, began := parts.length(), time.Now()
+	for parts, entries := d.fsm.state.queues["parts"], 0; parts.Length() > 0; entries++ {
+		before, began := parts.Length(), time.Now()
 		d.apply(commands...)
 		slowest, commands = max(slowest, time.Since(began)), nil
-		if n := before - parts.length(); n > maxDuePerEntry+maxDuePerTurn || entries > parents {
-			tb.Fatalf("log entry %d has cancelled %d children, and %d are left", entries, n, parts.length())
+		if n := before - parts.Length(); n > maxDuePerEntry+maxDuePerTurn || entries > parents {
+			tb.Fatalf("log entry %d has cancelled %d children, and %d are left", entries, n, parts.Length())
 		}
 	}
 	if problems := d.fsm.Verify(); len(problems) > 0 {
@@ -67,7 +70,7 @@ func TestLargeChildrenAreRevivedInSeveralCalls(t *testing.T) {
 	d.fsm.state.budget.copiesBytes = 100 << 10
 	d.callChildren(d.apply(createQueue("q"), createQueue("parts"), send("q", 1), receive("q", 1))[3])
 	var commands []*fsmpb.Command
-	for _, r := range receiptsOf(d.apply(receive("parts", MaxChildren))[0].GetReceive()) {
+	for _, r := range receiptsOf(d.apply(receive("parts", limits.MaxChildren))[0].GetReceive()) {
 		commands = append(commands, saveStep("parts", r, &fsmpb.Step{Name: "charge"}))
 		commands = append(commands, returnJobs("parts", &fsmpb.MessageReturn{Receipt: r, Dead: true}))
 	}
@@ -76,9 +79,9 @@ func TestLargeChildrenAreRevivedInSeveralCalls(t *testing.T) {
 	d.apply(returnJobs("q", &fsmpb.MessageReturn{Receipt: r, Dead: true, FailedStep: "all"}))
 	d.apply(returnJobs("q", &fsmpb.MessageReturn{Receipt: &fsmpb.Receipt{Number: r.Number}}))
 	next, calls := d.fsm.state.nextNumber, 0
-	for ; d.fsm.state.queues["parts"].length() > 0 && calls < 10; calls++ {
+	for ; d.fsm.state.queues["parts"].Length() > 0 && calls < 10; calls++ {
 		d.callChildren(d.apply(receive("q", 1))[0])
-		d.apply(deleteReceived("parts", d.apply(receive("parts", MaxChildren))[0]))
+		d.apply(deleteReceived("parts", d.apply(receive("parts", limits.MaxChildren))[0]))
 	}
 	last := d.apply(receive("q", 1))[0].GetReceive()
 	d.fsm.FillMessages(last)
@@ -98,18 +101,18 @@ func TestAnEntryRewritesALimitedAmountOfTries(t *testing.T) {
 	defer d.close()
 	r := receiptsOf(d.apply(createQueue("q"), send("q", 1), receive("q", 1))[2].GetReceive())[0]
 	var commands []*fsmpb.Command
-	for i := range MaxSteps {
+	for i := range limits.MaxSteps {
 		commands = append(commands, saveStep("q", r, nil))
-		commands[i].GetChangeVisibility().Changes[0].Try = &fsmpb.Try{Name: MessageID(uint64(i)), Count: 1}
+		commands[i].GetChangeVisibility().Changes[0].Try = &fsmpb.Try{Name: jobid.Format(uint64(i)), Count: 1}
 	}
 	last := func(all []*fsmpb.Result) string { return all[len(all)-1].GetChangeVisibility().Errors[0].Code }
-	first, again := last(d.apply(commands...)), last(d.apply(commands[MaxSteps-1]))
-	if first != CodeTooManyMoves || again != "" {
+	first, again := last(d.apply(commands...)), last(d.apply(commands[limits.MaxSteps-1]))
+	if first != errcode.TooManyMoves || again != "" {
 		t.Errorf("the last try gets %q, and in the next log entry %q", first, again)
 	}
 }
 
-// Each stopped child withdraws its own commit, so one stop can reach the square of MaxChildren jobs.
+// Each stopped child withdraws its own commit, so one stop can reach the square of limits.MaxChildren jobs.
 func TestAnEntryWithdrawsALimitedNumberOfCommits(t *testing.T) {
 	const children = 10
 	for _, how := range []string{"stop", "timeout", "cancel"} {
@@ -130,7 +133,7 @@ func TestAnEntryWithdrawsALimitedNumberOfCommits(t *testing.T) {
 			call("top", &fsmpb.MessageReturn{Receipt: top, DelayS: proto.Uint32(5), Wait: &fsmpb.Wait{HasTimeout: true}}, "q", children)
 			for _, r := range receiptsOf(d.apply(receiveSagas("q", children))[0].GetReceive()) {
 				commit := &fsmpb.Wait{Rollback: &fsmpb.RollbackOptions{Commit: true}}
-				call("q", &fsmpb.MessageReturn{Receipt: r, Wait: commit}, "parts", MaxChildren)
+				call("q", &fsmpb.MessageReturn{Receipt: r, Wait: commit}, "parts", limits.MaxChildren)
 			}
 			end := tick()
 			switch how {
@@ -141,12 +144,12 @@ func TestAnEntryWithdrawsALimitedNumberOfCommits(t *testing.T) {
 			case "cancel":
 				end.Op = &fsmpb.Command_PurgeQueue{PurgeQueue: &fsmpb.PurgeQueue{Name: "top"}}
 			}
-			for parts, entries := d.fsm.state.queues["parts"], 0; parts.length() > 0; entries++ {
-				before := parts.length()
+			for parts, entries := d.fsm.state.queues["parts"], 0; parts.Length() > 0; entries++ {
+				before := parts.Length()
 				d.apply(end)
 				end = tick()
-				if n := before - parts.length(); n > maxDuePerEntry+MaxChildren || entries > children {
-					t.Fatalf("log entry %d has cancelled %d jobs, and %d are left", entries, n, parts.length())
+				if n := before - parts.Length(); n > maxDuePerEntry+limits.MaxChildren || entries > children {
+					t.Fatalf("log entry %d has cancelled %d jobs, and %d are left", entries, n, parts.Length())
 				}
 				checkState(t, d.fsm)
 			}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
@@ -31,29 +32,29 @@ func (s *state) parentsIn(q *queue) jobList {
 func (s *state) addToList(l jobList, number uint64, value []byte) {
 	*l.length++
 	if *l.id == 0 {
-		*l.id = s.newID()
+		*l.id = s.NewID()
 	}
-	s.batch.Add(store.ChildKey(*l.id, number), value)
+	s.Batch.Add(store.ChildKey(*l.id, number), value)
 }
 
 // removeFromList returns the value that addToList got.
 func (s *state) removeFromList(l jobList, number uint64) []byte {
 	*l.length--
 	key := store.ChildKey(*l.id, number)
-	value := slices.Clone(s.storedRecord(key))
-	s.batch.Delete(key)
+	value := slices.Clone(s.StoredRecord(key))
+	s.Batch.Delete(key)
 	return value
 }
 
 // orphanLists leaves the lists of a queue that is purged to timers.
 func (s *state) orphanLists(q *queue) {
-	if q.rec.Steps == nil {
+	if q.Rec.Steps == nil {
 		return
 	}
 	for _, l := range [...]jobList{s.childrenIn(q), s.parentsIn(q)} {
 		if *l.length > 0 {
-			s.batch.Add(store.OrphansKey(*l.id), make([]byte, 8))
-			s.addDue(store.Due{At: s.now, Kind: store.DueOrphans, Owner: *l.id})
+			s.Batch.Add(store.OrphansKey(*l.id), make([]byte, 8))
+			s.addDue(store.Due{At: s.Now, Kind: store.DueOrphans, Owner: *l.id})
 			*l.id, *l.length = 0, 0
 		}
 	}
@@ -62,28 +63,28 @@ func (s *state) orphanLists(q *queue) {
 // orphansDue reports up to maxDuePerTurn purged children as cancelled, or ends as many families.
 func (s *state) orphansDue(list uint64) (handled int) {
 	var numbers []uint64
-	lower, upper := store.Children(list, binary.BigEndian.Uint64(s.storedRecord(store.OrphansKey(list))))
+	lower, upper := store.Children(list, binary.BigEndian.Uint64(s.StoredRecord(store.OrphansKey(list))))
 	hasParents := false
-	s.batch.Scan(lower, upper, func(key, value []byte) bool {
+	s.Batch.Scan(lower, upper, func(key, value []byte) bool {
 		numbers, hasParents = append(numbers, store.Number(key)), len(value) == 0
 		if !hasParents {
-			r := report{parent: &fsmpb.Parent{}, child: store.Number(key), reason: strings.ToLower(cancelled.String())}
-			s.decode(key, value, r.parent)
+			r := report{parent: &fsmpb.Parent{}, child: store.Number(key), reason: strings.ToLower(jobstate.Cancelled.String())}
+			s.Decode(key, value, r.parent)
 			s.reports = append(s.reports, r)
 		}
 		return len(numbers) < s.budget.duePerTurn
 	})
 	for _, number := range numbers {
-		s.batch.Delete(store.ChildKey(list, number))
+		s.Batch.Delete(store.ChildKey(list, number))
 		if hasParents {
 			s.endFamily(number, &fsmpb.Family{})
 		}
 	}
 	if len(numbers) < s.budget.duePerTurn {
-		s.batch.Delete(store.OrphansKey(list))
+		s.Batch.Delete(store.OrphansKey(list))
 		return max(1, len(numbers))
 	}
-	s.batch.Set(store.OrphansKey(list), binary.BigEndian.AppendUint64(nil, numbers[len(numbers)-1]))
-	s.addDue(store.Due{At: s.now, Kind: store.DueOrphans, Owner: list})
+	s.Batch.Set(store.OrphansKey(list), binary.BigEndian.AppendUint64(nil, numbers[len(numbers)-1]))
+	s.addDue(store.Due{At: s.Now, Kind: store.DueOrphans, Owner: list})
 	return len(numbers)
 }

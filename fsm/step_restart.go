@@ -3,7 +3,11 @@ package fsm
 import (
 	"slices"
 
+	"github.com/fastqueue/fastqueue/fsm/access"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/codec"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
 )
 
 // A restart begins a job again with a new payload and no entries, so a loop can run forever under
@@ -27,78 +31,78 @@ func withMeta(attributes []*fsmpb.Attribute, meta string) []*fsmpb.Attribute {
 }
 
 // restartJob applies the restart of a worker. With an error, nothing changes.
-func (s *state) restartJob(by *caller, q *queue, m *message, r *fsmpb.Restart) *fsmpb.Error {
-	if m.source != "" { // its source needs the payload and the entries for a retry
-		return reject(CodeRestartOfLetter)
+func (s *state) restartJob(by *access.Caller, q *queue, m *jobstate.Message, r *fsmpb.Restart) *fsmpb.Error {
+	if m.Source != "" { // its source needs the payload and the entries for a retry
+		return errcode.Reject(errcode.RestartOfLetter)
 	}
-	if m.stop == stopCarried { // a whole turn had no wait that could take it
+	if m.Stop == jobstate.StopCarried { // a whole turn had no wait that could take it
 		s.endRun(q, m)
 		s.recordStop(q, m, fsmpb.StepKind_RESTART, "restart")
-		s.wake(q, m, s.now)
+		s.wake(q, m, s.Now)
 		return nil
 	}
-	stored := s.content(q, m.number)
-	content := contentOf(stored.Content)
-	keepsInput := m.hasWholeInput() && content.Body == r.Body
+	stored := s.content(q, m.Number)
+	content := codec.ContentOf(stored.Content)
+	keepsInput := m.HasWholeInput() && content.Body == r.Body
 	content.Body = r.Body
 	content.Attributes = withMeta(content.Attributes, r.Meta)
-	stored.Content = s.encode(content)
-	if err := tooLong(stored.Content, q.rec.Settings.GetMaxMessageBytes()); err != nil {
+	stored.Content = s.Encode(content)
+	if err := tooLong(stored.Content, q.Rec.Settings.GetMaxMessageBytes()); err != nil {
 		return err
 	}
-	if r.Unreported && m.hasSends && s.wasDeliveredSends(q, m) {
-		return reject(CodeSignalsUnreported)
+	if r.Unreported && m.HasSends && s.wasDeliveredSends(q, m) {
+		return errcode.Reject(errcode.SignalsUnreported)
 	}
-	var kept workflow
+	var kept jobstate.Workflow
 	for _, e := range s.unreadSignals(q, m, r.UnreadSignals) {
-		kept.signals++
-		kept.signalBytes += uint32(sizeOfStep(e))
+		kept.Signals++
+		kept.SignalBytes += uint32(jobstate.SizeOfStep(e))
 	}
-	if _, err := s.sendDuringRun(by, q, m, r.Send, &kept); err.GetCode() == CodeTooManyCopies {
-		return reject(CodeTooManyMoves) // for which nodes repeat a return
+	if _, err := s.sendDuringRun(by, q, m, r.Send, &kept); err.GetCode() == errcode.TooManyCopies {
+		return errcode.Reject(errcode.TooManyMoves) // for which nodes repeat a return
 	} else if err != nil {
 		return err
 	}
 	unread := s.unreadSignals(q, m, r.UnreadSignals)
-	isGivenUp := m.child == openChild && m.stop == stopRecorded // its parent may wait for its end
+	isGivenUp := m.Child == jobstate.OpenChild && m.Stop == jobstate.StopRecorded // its parent may wait for its end
 	isAwaited := s.keySuccessor(q, m) != 0
-	if newer, ok := s.stored(q, m.replacedBy); isGivenUp || isAwaited || ok && newer.waitsFor == m.number {
-		s.finish(q, m, cancelled, "")
-		m.state = cancelled
+	if newer, ok := s.stored(q, m.ReplacedBy); isGivenUp || isAwaited || ok && newer.WaitsFor == m.Number {
+		s.finish(q, m, jobstate.Cancelled, "")
+		m.State = jobstate.Cancelled
 		s.warnOfUnread(s.passOn(q, handover{stored, s.nextNumber, unread, s.setsOf(m)}))
 		return nil
 	}
 	s.jobMayGrow(q)
 	s.endRun(q, m)
-	late := m.late
+	late := m.Late
 	s.clearTurn(q, m)
-	m.keepsInput = keepsInput
+	m.KeepsInput = keepsInput
 	for _, e := range unread {
 		s.appendStep(q, m, e) // a pending stop holds all, so that a backlog cannot delay it
 	}
-	m.limitLateSignals(late)
+	m.LimitLateSignals(late)
 	s.replaceContent(q, m, stored)
-	if !q.isFIFO() { // at its old position, a loop would keep all newer jobs from running
-		m.position = s.nextNumber
+	if !q.IsFIFO() { // at its old position, a loop would keep all newer jobs from running
+		m.Position = s.nextNumber
 		s.nextNumber++
 	}
-	m.readyMS = s.now
-	s.enter(q, m, ready, 0)
+	m.ReadyMS = s.Now
+	s.enter(q, m, jobstate.Ready, 0)
 	return nil
 }
 
 // clearTurn deletes what a job has collected since its send or its last restart.
-func (s *state) clearTurn(q *queue, m *message) {
-	if m.links > 0 {
-		for _, child := range s.linkedChildren(m.number, 0, int(m.links)) {
+func (s *state) clearTurn(q *queue, m *jobstate.Message) {
+	if m.Links > 0 {
+		for _, child := range s.linkedChildren(m.Number, 0, int(m.Links)) {
 			s.release(s.removeLink(q, m, child), child, false)
 		}
 	}
-	if m.failed {
+	if m.Failed {
 		s.storeFailures(q, m, nil)
 	}
 	s.storeTries(q, m, nil)
-	s.deleteSlots(q, m.number, &m.workflow)
-	next := control{restarts: m.restarts + 1, once: m.once}
-	m.workflow = workflow{began: true, child: m.child, shielded: m.shielded, progressIn: m.progressIn, suspension: m.nextTurn(), control: next}
+	s.deleteSlots(q, m.Number, &m.Workflow)
+	next := jobstate.Control{Restarts: m.Restarts + 1, Once: m.Once}
+	m.Workflow = jobstate.Workflow{Began: true, Child: m.Child, Shielded: m.Shielded, ProgressIn: m.ProgressIn, Suspension: m.NextTurn(), Control: next}
 }

@@ -3,6 +3,7 @@ package fsm
 import (
 	"testing"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -16,7 +17,7 @@ func TestContentOfRestartsCountsForTheLogEntry(t *testing.T) {
 	}
 	restart := &fsmpb.Command{Principal: s.admin, Op: &fsmpb.Command_ReturnMessage{ReturnMessage: c}}
 	got := s.apply(restart).GetReturn().Messages
-	if got[0].Error != nil || got[1].Error.GetCode() != CodeTooManyMoves {
+	if got[0].Error != nil || got[1].Error.GetCode() != errcode.TooManyMoves {
 		t.Errorf("got %v, want an error for only the second restart", got)
 	}
 	if again := s.apply(restart).GetReturn().Messages[1]; again.Error != nil {

@@ -35,7 +35,7 @@ func TestRollbacksBeyondTheBudgetOfAnEntryComplete(t *testing.T) {
 				d.apply(tick())
 			}
 			for _, want := range []uint64{perEntry, 2 * perEntry, jobs, jobs} {
-				sent, left := d.fsm.state.queues["refunds"].length(), d.fsm.state.queues["q"].length()
+				sent, left := d.fsm.state.queues["refunds"].Length(), d.fsm.state.queues["q"].Length()
 				if sent != want || left != jobs-want || left > 0 && d.fsm.NextDue() > d.now {
 					t.Fatalf("%d refunds are sent, want %d. %d jobs are left, with a timer in %d ms",
 						sent, want, left, d.fsm.NextDue()-d.now)

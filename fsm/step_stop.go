@@ -4,7 +4,12 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/fastqueue/fastqueue/fsm/access"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // A stop is a cancel that the handler can catch. It is pending until the job is in a stoppable wait
@@ -17,33 +22,22 @@ const stopByParent = "parent_ended"
 // heldBackMS is the delay of a stopped job that a worker without stops would have got.
 const heldBackMS = 5_000
 
-func stopText(reason, by string) string { return reason + nameSeparator + by }
-
-// hasPendingStop is false for a dead letter, because a stop is meant for the job's own handler.
-// During a commit, a stop waits for the outcome.
-func (m *message) hasPendingStop() bool {
-	return (m.stop == stopPending || m.stop == stopCarried) && m.source == "" && m.phase != sagaCommitting
-}
-
-// takesStop reports whether a stop ends the present wait of a job.
-func (m *message) takesStop() bool { return m.stoppable && m.hasPendingStop() }
-
 // applyStop stops a job, with the permissions of a cancel. Its sender can also name a job with a
 // key by its ID, because the key may name a replacement by now.
-func (s *state) applyStop(by *caller, named *queue, c *fsmpb.SignalMessage) *fsmpb.Result {
-	if len(c.Value) > MaxStopReasonBytes || !isID(c.Job) && !isKey(c.Job) {
-		return rejected(CodeInvalid)
+func (s *state) applyStop(by *access.Caller, named *queue, c *fsmpb.SignalMessage) *fsmpb.Result {
+	if len(c.Value) > limits.MaxStopReasonBytes || !jobid.IsID(c.Job) && !jobid.IsKey(c.Job) {
+		return errcode.Rejected(errcode.Invalid)
 	}
-	if err := by.lacks(fsmpb.Verb_MANAGE, named.rec.Name); err != nil && c.Force {
+	if err := by.Lacks(fsmpb.Verb_MANAGE, named.Rec.Name); err != nil && c.Force {
 		return &fsmpb.Result{Error: err}
 	}
 	q, m, err := s.toSignal(named, c)
-	if forbidden := s.lacksManage(by, named, &m); forbidden != nil && isID(c.Job) {
-		if err != nil || s.content(q, m.number).Sender != by.id || s.content(q, m.number).Key == "" {
+	if forbidden := s.lacksManage(by, named, &m); forbidden != nil && jobid.IsID(c.Job) {
+		if err != nil || s.content(q, m.Number).Sender != by.ID || s.content(q, m.Number).Key == "" {
 			return &fsmpb.Result{Error: forbidden}
 		}
 	}
-	if err := cmp.Or(err, s.lacksSource(by, fsmpb.Verb_SEND, &m), m.movedOnSince(c.Job)); err != nil {
+	if err := cmp.Or(err, s.lacksSource(by, fsmpb.Verb_SEND, &m), m.MovedOnSince(c.Job)); err != nil {
 		return &fsmpb.Result{Error: err}
 	}
 	if err := s.prepareStop(q, &m, c); err != nil {
@@ -51,143 +45,143 @@ func (s *state) applyStop(by *caller, named *queue, c *fsmpb.SignalMessage) *fsm
 	}
 	s.adviseStop(q, &m)
 	s.adviseKey(q, &m, c.Job)
-	s.stopJob(q, &m, stopText(c.Value, by.name))
-	return &fsmpb.Result{Value: &fsmpb.Result_Signalled{Signalled: m.number}}
+	s.stopJob(q, &m, jobstate.StopText(c.Value, by.Name))
+	return &fsmpb.Result{Value: &fsmpb.Result_Signalled{Signalled: m.Number}}
 }
 
 // stopForTask stops a job that matches the filter of a task.
-func (s *state) stopForTask(q *queue, m *message, t *fsmpb.Task) *fsmpb.Error {
-	if isFinished(m.state) {
-		return reject(CodeMessageNotFound)
+func (s *state) stopForTask(q *queue, m *jobstate.Message, t *fsmpb.Task) *fsmpb.Error {
+	if jobstate.IsFinished(m.State) {
+		return errcode.Reject(errcode.MessageNotFound)
 	}
-	if err := s.lacksSource(&caller{can: t.Can, origins: s}, fsmpb.Verb_MANAGE, m); err != nil {
+	if err := s.lacksSource(&access.Caller{Can: t.Can, Origins: s}, fsmpb.Verb_MANAGE, m); err != nil {
 		return err
 	}
-	if (m.isSaga() || m.open > 0) && !s.mayCopy(m) {
-		return reject(CodeTooManyMoves)
+	if (m.IsSaga() || m.Open > 0) && !s.mayCopy(m) {
+		return errcode.Reject(errcode.TooManyMoves)
 	}
 	if err := s.prepareStop(q, m, t.Create.Stop); err != nil {
 		return err
 	}
 	s.adviseStop(q, m)
-	s.stopJob(q, m, stopText(t.Create.Stop.Value, t.CreatedBy))
+	s.stopJob(q, m, jobstate.StopText(t.Create.Stop.Value, t.CreatedBy))
 	return nil
 }
 
 // prepareStop applies the options of a stop. With an error, nothing has changed.
-func (s *state) prepareStop(q *queue, m *message, c *fsmpb.SignalMessage) *fsmpb.Error {
+func (s *state) prepareStop(q *queue, m *jobstate.Message, c *fsmpb.SignalMessage) *fsmpb.Error {
 	if c.Force {
 		if err := s.forceStop(q, m); err != nil {
 			return err
 		}
 	} else if s.isSpared(q, m) {
-		return reject(CodeIsCompensation)
+		return errcode.Reject(errcode.IsCompensation)
 	}
 	s.withdrawCommit(q, m)
-	if c.BeforeCommit && m.commitName != "" {
-		return &fsmpb.Error{Code: CodeStopTooLate, Queue: m.commitName}
+	if c.BeforeCommit && m.CommitName != "" {
+		return &fsmpb.Error{Code: errcode.StopTooLate, Queue: m.CommitName}
 	}
-	m.shielded = false
+	m.Shielded = false
 	return nil
 }
 
 // stopJob stops an unfinished job, and stores its state.
-func (s *state) stopJob(q *queue, m *message, text string) {
-	isFirst := m.stop == noStop
-	if isFirst && m.state != leased && !m.began && (!m.failed || m.dueMS != 0) && !m.hasDied() { // nothing to undo
-		if m.once { // see freesOnceKey
-			m.requestStop(text)
+func (s *state) stopJob(q *queue, m *jobstate.Message, text string) {
+	isFirst := m.Stop == jobstate.NoStop
+	if isFirst && m.State != jobstate.Leased && !m.Began && (!m.Failed || m.DueMS != 0) && !m.HasDied() { // nothing to undo
+		if m.Once { // see FreesOnceKey
+			m.RequestStop(text)
 		}
 		s.adviseDroppedSends(q, m)
-		s.finish(q, m, cancelled, "")
+		s.finish(q, m, jobstate.Cancelled, "")
 		return
 	}
 	s.withdrawCommit(q, m)
-	m.requestStop(text)
-	m.catchesStop = m.catchesStop && m.state != dead
+	m.RequestStop(text)
+	m.CatchesStop = m.CatchesStop && m.State != jobstate.Dead
 	switch {
 	case s.rollBackIfDue(q, m):
 	case endsAtOnce(m, q):
 		s.finishStopped(q, m)
-	case !isFirst || m.state != delayed || !m.hasPendingStop() || m.waitsOn != noWait && !m.stoppable:
+	case !isFirst || m.State != jobstate.Delayed || !m.HasPendingStop() || m.WaitsOn != jobstate.NoWait && !m.Stoppable:
 		s.storeState(q, m)
-	case m.waitsOn == noWait: // a retry delay
+	case m.WaitsOn == jobstate.NoWait: // a retry delay
 		s.leave(q, m)
-		s.enter(q, m, ready, 0)
-	case m.waitsOn == onChildren: // a timer has the budget for them
+		s.enter(q, m, jobstate.Ready, 0)
+	case m.WaitsOn == jobstate.OnChildren: // a timer has the budget for them
 		s.leave(q, m)
-		s.enter(q, m, delayed, s.now)
+		s.enter(q, m, jobstate.Delayed, s.Now)
 	default:
 		s.leave(q, m)
-		s.recordStop(q, m, m.waiting().Kind, m.waitName, m.others()...)
-		s.wake(q, m, s.now)
+		s.recordStop(q, m, m.Waiting().Kind, m.WaitName, m.Others()...)
+		s.wake(q, m, s.Now)
 	}
 }
 
 // recordStop appends the pending stop of a job. That needs no room, because a job has only one.
-func (s *state) recordStop(q *queue, m *message, ends fsmpb.StepKind, name string, others ...string) {
-	stop := m.shownStop()
+func (s *state) recordStop(q *queue, m *jobstate.Message, ends fsmpb.StepKind, name string, others ...string) {
+	stop := m.ShownStop()
 	e := &fsmpb.Step{Kind: fsmpb.StepKind_STOP, Name: name, Ends: ends, Value: stop.Reason, By: stop.By}
 	s.appendEndOfWait(q, m, e, others)
-	if ends == fsmpb.StepKind_SIGNAL && m.held > 0 {
+	if ends == fsmpb.StepKind_SIGNAL && m.Held > 0 {
 		s.putStopFirst(q, m)
 	}
-	m.deliverStop()
+	m.DeliverStop()
 }
 
 // hasFailedChild looks at the call of a job whose last child has reported.
-func (s *state) hasFailedChild(q *queue, m *message) bool {
-	items := s.itemsOf(q, m, s.stepNamed(q, m, m.waitName))
+func (s *state) hasFailedChild(q *queue, m *jobstate.Message) bool {
+	items := s.itemsOf(q, m, s.stepNamed(q, m, m.WaitName))
 	return slices.ContainsFunc(items, func(one item) bool { return one.outcome.Error != "" })
 }
 
 // holdsBack delays a job with a recorded stop instead of delivering it to a worker that knows no
 // stops. That worker would pass the wait, although another one may have compensated already.
 // Likewise, a worker that knows no rollbacks would ship without a commit. An interrupted job is cancelled.
-func (s *state) holdsBack(q *queue, m *message, c *fsmpb.ReceiveMessage) bool {
-	if q.isInterrupted(m) { // a wait or a restart has passed its stop by
+func (s *state) holdsBack(q *queue, m *jobstate.Message, c *fsmpb.ReceiveMessage) bool {
+	if q.IsInterrupted(m) { // a wait or a restart has passed its stop by
 		s.finishStopped(q, m)
 		return true
 	}
-	if m.isSaga() && m.output == waitsForNewerWorker {
-		m.output = ""
+	if m.IsSaga() && m.Output == waitsForNewerWorker {
+		m.Output = ""
 	}
-	if m.isSaga() && !c.Rollbacks {
-		m.output = waitsForNewerWorker
-	} else if m.stop != stopRecorded || c.Tries || m.source != "" {
+	if m.IsSaga() && !c.Rollbacks {
+		m.Output = waitsForNewerWorker
+	} else if m.Stop != jobstate.StopRecorded || c.Tries || m.Source != "" {
 		return false
 	}
 	s.leave(q, m)
-	s.enter(q, m, delayed, s.now+heldBackMS)
+	s.enter(q, m, jobstate.Delayed, s.Now+heldBackMS)
 	return true
 }
 
 // callDue passes the stop or the timeout of a call to its open children, and returns how much
 // work that was. The parent has left its state. It waits on until all children have reported, so that its
 // compensation cannot overtake them.
-func (s *state) callDue(q *queue, m *message) int {
-	m.passDeadline(s.now)
-	s.enter(q, m, delayed, cmp.Or(m.deadlineMS, s.now+untilLeaseEnds))
-	endsChildren, text := m.timedOut || s.endsChildren(q, m), m.stopText
-	if m.timedOut {
-		text = stopText(ChildTimeout, "")
+func (s *state) callDue(q *queue, m *jobstate.Message) int {
+	m.PassDeadline(s.Now)
+	s.enter(q, m, jobstate.Delayed, cmp.Or(m.DeadlineMS, s.Now+jobstate.UntilLeaseEnds))
+	endsChildren, text := m.TimedOut || s.endsChildren(q, m), m.StopText
+	if m.TimedOut {
+		text = jobstate.StopText(ChildTimeout, "")
 	}
-	children := s.linkedChildren(m.number, 0, int(m.links))
+	children := s.linkedChildren(m.Number, 0, int(m.Links))
 	s.withdrawn = 0
 	for _, number := range children {
 		if s.withdrawn >= s.budget.duePerTurn {
-			s.continueCall(q, m.number)
+			s.continueCall(q, m.Number)
 			break
 		}
-		link := s.link(m.number, number)
+		link := s.link(m.Number, number)
 		switch in, child := s.locate(s.byID[link.Queue], number); {
-		case link.Deliveries != 0 && link.Deliveries != m.deliveries: // it has failed in an earlier call
-		case in != nil && endsChildren && child.isSaga() && (child.child == openChild || child.state == dead):
+		case link.Deliveries != 0 && link.Deliveries != m.Deliveries: // it has failed in an earlier call
+		case in != nil && endsChildren && child.IsSaga() && (child.Child == jobstate.OpenChild || child.State == jobstate.Dead):
 			s.stopJob(in, &child, text)
-		case in == nil || child.child != openChild:
+		case in == nil || child.Child != jobstate.OpenChild:
 		case endsChildren:
 			s.timeOutChild(in, &child, text)
-		case m.takesStop():
+		case m.TakesStop():
 			s.stopJob(in, &child, text)
 		}
 	}
@@ -198,24 +192,24 @@ func (s *state) callDue(q *queue, m *message) int {
 func (s *state) continueCall(q *queue, number uint64) {
 	m := s.listed(q, number)
 	s.leave(q, &m)
-	if m.timedOut {
-		m.deadlineMS = s.now
+	if m.TimedOut {
+		m.DeadlineMS = s.Now
 	}
-	s.enter(q, &m, delayed, s.now)
+	s.enter(q, &m, jobstate.Delayed, s.Now)
 }
 
 // timeOutChild stops a child that runs, waits or has to clean up, and cancels any other one.
-func (s *state) timeOutChild(q *queue, m *message, text string) {
-	isBetweenRuns := m.began && m.state == ready && m.attempts == 0
-	canCleanUp := m.stop == stopRecorded || m.counted && (m.waitsOn != noWait || isBetweenRuns || s.needsCleanUp(q, m))
-	if m.state != leased && !canCleanUp && m.waitsOn != onChildren {
-		s.finish(q, m, cancelled, "")
+func (s *state) timeOutChild(q *queue, m *jobstate.Message, text string) {
+	isBetweenRuns := m.Began && m.State == jobstate.Ready && m.Attempts == 0
+	canCleanUp := m.Stop == jobstate.StopRecorded || m.Counted && (m.WaitsOn != jobstate.NoWait || isBetweenRuns || s.needsCleanUp(q, m))
+	if m.State != jobstate.Leased && !canCleanUp && m.WaitsOn != jobstate.OnChildren {
+		s.finish(q, m, jobstate.Cancelled, "")
 		return
 	}
-	isRepeated := m.stop != noStop && !m.mustEnd
-	m.forbidRetry()
+	isRepeated := m.Stop != jobstate.NoStop && !m.MustEnd
+	m.ForbidRetry()
 	s.stopJob(q, m, text)
-	if isRepeated && m.waitsOn == onChildren && s.endsChildren(q, m) { // the first stop has let them retry
-		s.continueCall(q, m.number)
+	if isRepeated && m.WaitsOn == jobstate.OnChildren && s.endsChildren(q, m) { // the first stop has let them retry
+		s.continueCall(q, m.Number)
 	}
 }

@@ -7,7 +7,10 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
@@ -31,15 +34,15 @@ func TestStepsAndSignalsHaveLimitsOfTheirOwn(t *testing.T) {
 	defer d.close()
 	r := receiptsOf(d.apply(createQueue("q"), send("q", 1), receive("q", 1))[2].GetReceive())[0]
 	var commands []*fsmpb.Command
-	for i := range MaxSteps + 1 {
+	for i := range limits.MaxSteps + 1 {
 		commands = append(commands, signalJob("q", &fsmpb.Receipt{Number: r.Number}, "s", ""))
 		commands = append(commands, saveStep("q", r, &fsmpb.Step{Name: fmt.Sprint(i)}))
 	}
 	var got []string
-	for _, result := range d.apply(commands...)[2*MaxSteps-2:] {
+	for _, result := range d.apply(commands...)[2*limits.MaxSteps-2:] {
 		got = append(got, result.Error.GetCode()+only(result.GetChangeVisibility().GetErrors()).GetCode())
 	}
-	if want := []string{"", "", CodeTooManySignals, CodeTooManySteps}; !slices.Equal(got, want) {
+	if want := []string{"", "", errcode.TooManySignals, errcode.TooManySteps}; !slices.Equal(got, want) {
 		t.Errorf("the last signals and steps get %q, want %q", got, want)
 	}
 	checkState(t, d.fsm)
@@ -51,7 +54,7 @@ const longJobs = 13
 func leaseLongJobs(d *driver, create *fsmpb.Command) (received *fsmpb.Result) {
 	received = d.apply(create, send("q", longJobs), receive("q", longJobs))[2]
 	for _, r := range receiptsOf(received.GetReceive()) {
-		d.apply(slices.Repeat([]*fsmpb.Command{signalJob("q", &fsmpb.Receipt{Number: r.Number}, "s", "")}, MaxSteps)...)
+		d.apply(slices.Repeat([]*fsmpb.Command{signalJob("q", &fsmpb.Receipt{Number: r.Number}, "s", "")}, limits.MaxSteps)...)
 	}
 	return received
 }
@@ -79,7 +82,7 @@ func TestAnEntryDeletesALimitedNumberOfSteps(t *testing.T) {
 				v := d.fsm.View()
 				defer v.Close()
 				table := store.StepKey(0, 0, 0)[0]
-				return int(v.count([]byte{table}, []byte{table + 1}))
+				return int(v.Count([]byte{table}, []byte{table + 1}))
 			}
 			for range 4 {
 				before := left()
@@ -112,8 +115,8 @@ func TestAnEntryReadsALimitedNumberOfSteps(t *testing.T) {
 		}
 		for len(left) > 0 {
 			results := d.apply(returnJobs("q", left...))[0].GetReturn().Messages
-			n := len(slices.DeleteFunc(results, func(m *fsmpb.ReturnedMessage) bool { return m.Error.GetCode() == CodeTooManyMoves }))
-			if n == 0 || n > maxMovedBytes/(MaxSteps*stepOverhead) || results[0].Error != nil {
+			n := len(slices.DeleteFunc(results, func(m *fsmpb.ReturnedMessage) bool { return m.Error.GetCode() == errcode.TooManyMoves }))
+			if n == 0 || n > maxMovedBytes/(limits.MaxSteps*jobstate.StepOverhead) || results[0].Error != nil {
 				t.Fatalf("one log entry has read the entries of %d jobs for %s: %v", n, what, results[0])
 			}
 			left = left[n:]

@@ -6,7 +6,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // entry applies several commands as one log entry.
@@ -28,7 +30,7 @@ func (s *scenario) numberedSend(number uint64) *fsmpb.Command {
 	}
 }
 
-func (s *scenario) ready() uint64 { return s.fsm.state.queues["q"].rec.Ready }
+func (s *scenario) ready() uint64 { return s.fsm.state.queues["q"].Rec.Ready }
 
 func TestRetryInSameEntryIsNotApplied(t *testing.T) {
 	s := newScenario(t)
@@ -67,7 +69,7 @@ func TestSessionDeletesOldestResults(t *testing.T) {
 	s.run("create-queue q max=100000000\nsession n1-1 nonce=a\n----\n")
 	const perEntry = 512
 	number := uint64(10)
-	for number < 10+MaxSessionResults+perEntry {
+	for number < 10+limits.MaxSessionResults+perEntry {
 		var commands []*fsmpb.Command
 		for range perEntry {
 			commands = append(commands, s.numberedSend(number))
@@ -76,11 +78,11 @@ func TestSessionDeletesOldestResults(t *testing.T) {
 		s.entry(commands...)
 	}
 	stored := s.ready()
-	kept := s.fsm.state.results.scopes[s.epochs[0]].session
-	if len(kept.answers) != MaxSessionResults {
-		t.Errorf("%d results are remembered, want %d", len(kept.answers), MaxSessionResults)
+	kept := s.fsm.state.results.Scopes[s.epochs[0]].Session
+	if len(kept.Answers) != limits.MaxSessionResults {
+		t.Errorf("%d results are remembered, want %d", len(kept.Answers), limits.MaxSessionResults)
 	}
-	for old, want := range map[uint64]string{10: CodeStale, 1: CodeStale, 10 + perEntry: ""} {
+	for old, want := range map[uint64]string{10: errcode.Stale, 1: errcode.Stale, 10 + perEntry: ""} {
 		if got := s.entry(s.numberedSend(old))[0].GetError().GetCode(); got != want {
 			t.Errorf("number %d is answered %q, want %q", old, got, want)
 		}
@@ -90,8 +92,8 @@ func TestSessionDeletesOldestResults(t *testing.T) {
 	}
 	reopened := openTestFSM(t, vfs.NewMem(), 1)
 	install(t, s.fsm, reopened)
-	if got := len(reopened.state.results.scopes[s.epochs[0]].session.answers); got != MaxSessionResults {
-		t.Errorf("a replica that installed the state remembers %d results, want %d", got, MaxSessionResults)
+	if got := len(reopened.state.results.Scopes[s.epochs[0]].Session.Answers); got != limits.MaxSessionResults {
+		t.Errorf("a replica that installed the state remembers %d results, want %d", got, limits.MaxSessionResults)
 	}
 }
 
@@ -104,11 +106,11 @@ func TestStoredResultsExpire(t *testing.T) {
 		t.Errorf("the first is due %d ms from now, want 9 minutes", due-s.now)
 	}
 	s.run("tick 9m\n----\n")
-	if c := s.fsm.state.results.scopes[1]; c.rec.Next-c.rec.First != 1 {
-		t.Errorf("%d keys are remembered, want the one of the last minutes", c.rec.Next-c.rec.First)
+	if c := s.fsm.state.results.Scopes[1]; c.Rec.Next-c.Rec.First != 1 {
+		t.Errorf("%d keys are remembered, want the one of the last minutes", c.Rec.Next-c.Rec.First)
 	}
 	s.run("tick 1m\n----\n")
-	if s.fsm.state.results.scopes[1] != nil || len(s.fsm.state.results.scopes[s.epochs[0]].session.answers) != 0 {
+	if s.fsm.state.results.Scopes[1] != nil || len(s.fsm.state.results.Scopes[s.epochs[0]].Session.Answers) != 0 {
 		t.Error("results are remembered beyond their time")
 	}
 	if due := s.fsm.NextDue(); due < s.now+3_600_000 {

@@ -5,7 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // TestTagsHaveLimits checks that the limits of tags count those that the queue already has, and that an update above a limit
@@ -13,7 +15,7 @@ import (
 func TestTagsHaveLimits(t *testing.T) {
 	s := newScenario(t)
 	many := &fsmpb.UpdateQueue{Name: "q"}
-	for i := range MaxTags {
+	for i := range limits.MaxTags {
 		many.Tags = append(many.Tags, &fsmpb.Tag{Name: fmt.Sprint(i), Value: "x"})
 	}
 	long := func(bytes int) []*fsmpb.Tag { return []*fsmpb.Tag{{Name: "0", Value: strings.Repeat("x", bytes-1)}} }
@@ -24,11 +26,11 @@ func TestTagsHaveLimits(t *testing.T) {
 	}{
 		{"", many},
 		{"", many}, // the same tags again
-		{CodeTooManyTags, &fsmpb.UpdateQueue{Name: "q", Tags: []*fsmpb.Tag{{Name: "one-more"}}}},
+		{errcode.TooManyTags, &fsmpb.UpdateQueue{Name: "q", Tags: []*fsmpb.Tag{{Name: "one-more"}}}},
 		{"", &fsmpb.UpdateQueue{Name: "q", Tags: []*fsmpb.Tag{{Name: "one-more"}}, RemoveTags: []string{"7"}}},
-		{CodeTagsTooLong, &fsmpb.UpdateQueue{Name: "q", Tags: long(MaxTagBytes)}},
-		{CodeAttributesTooLong, &fsmpb.UpdateQueue{Name: "q", SqsAttributes: long(MaxSQSAttributeBytes + 1)}},
-		{"", &fsmpb.UpdateQueue{Name: "q", SqsAttributes: long(MaxSQSAttributeBytes)}},
+		{errcode.TagsTooLong, &fsmpb.UpdateQueue{Name: "q", Tags: long(limits.MaxTagBytes)}},
+		{errcode.AttributesTooLong, &fsmpb.UpdateQueue{Name: "q", SqsAttributes: long(limits.MaxSQSAttributeBytes + 1)}},
+		{"", &fsmpb.UpdateQueue{Name: "q", SqsAttributes: long(limits.MaxSQSAttributeBytes)}},
 	} {
 		before := lasting(s.fsm)
 		e := s.apply(&fsmpb.Command{Principal: s.admin, Op: &fsmpb.Command_UpdateQueue{UpdateQueue: test.update}}).GetError()

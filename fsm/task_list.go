@@ -7,6 +7,9 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/codec"
+	"github.com/fastqueue/fastqueue/fsm/internal/queuestate"
+	"github.com/fastqueue/fastqueue/fsm/internal/txn"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
@@ -15,7 +18,7 @@ import (
 // taskOf returns the task of a queue that has not ended, or nil.
 func (s *state) taskOf(q *queue) *fsmpb.Task {
 	for _, t := range s.tasks {
-		if t.Queue == q.rec.Id && !ended(t) {
+		if t.Queue == q.Rec.Id && !queuestate.TaskEnded(t) {
 			return t
 		}
 	}
@@ -43,26 +46,26 @@ func (s *state) task(id uint64) *fsmpb.Task {
 func (s *state) saveTask(t *fsmpb.Task) {
 	i, _ := s.taskIndex(t.Id)
 	s.tasks[i], s.tasksChanged = t, true
-	s.batch.Set(store.TaskKey(t.Id), s.encode(t))
+	s.Batch.Set(store.TaskKey(t.Id), s.Encode(t))
 }
 
 func (s *state) dropTask(id uint64) {
 	i, _ := s.taskIndex(id)
 	s.tasks = slices.Delete(s.tasks, i, i+1)
-	s.batch.Delete(store.TaskKey(id))
+	s.Batch.Delete(store.TaskKey(id))
 }
 
-func (s *state) loadTasks(r scanner) (err error) {
+func (s *state) loadTasks(r txn.Scanner) (err error) {
 	s.tasksChanged = true
 	lower, upper := store.TasksAfter(0)
 	r.Scan(lower, upper, func(key, value []byte) bool {
 		t := &fsmpb.Task{}
-		if err = decode(value, t); err != nil {
+		if err = codec.Decode(value, t); err != nil {
 			err = fmt.Errorf("task record %q: %w", key, err)
 			return false
 		}
 		s.tasks = append(s.tasks, t)
-		s.needs.addTask(t, 1)
+		s.needs.AddTask(t, 1)
 		return true
 	})
 	return err
@@ -75,29 +78,5 @@ func (f *FSM) publishTasks() {
 	}
 	f.state.tasksChanged = false
 	running := slices.DeleteFunc(slices.Clone(f.state.tasks), func(t *fsmpb.Task) bool { return t.Status != fsmpb.TaskStatus_RUNNING })
-	f.shared.running.Store(&running)
-}
-
-// RunningTasks returns the tasks that the leader must continue. Callers must not change them.
-func (f *reader) RunningTasks() []*fsmpb.Task { return *f.shared.running.Load() }
-
-// listTasks lists the tasks of one queue, or of all queues that the caller may look at.
-func (v *View) listTasks(by *caller, c *fsmpb.ListTasks) *fsmpb.QueryResult {
-	if c.Queue != "" {
-		if err := by.lacks(fsmpb.Verb_LOOK, c.Queue); err != nil {
-			return &fsmpb.QueryResult{Error: err}
-		}
-	}
-	out := &fsmpb.TaskList{}
-	lower, upper := store.TasksAfter(c.After)
-	for _, t := range list(v, lower, upper, func() *fsmpb.Task { return &fsmpb.Task{} }, -1) {
-		if c.Queue != "" && t.Create.Queue != c.Queue || !by.mayOn(fsmpb.Verb_LOOK, t.Create.Queue, t.SelfRegistered) {
-			continue
-		}
-		if out.More = len(out.Tasks) == int(c.Limit); out.More {
-			break
-		}
-		out.Tasks = append(out.Tasks, t)
-	}
-	return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_Tasks{Tasks: out}}
+	f.published.Running.Store(&running)
 }

@@ -113,7 +113,7 @@ func TestTimerWithoutOwnerIsDropped(t *testing.T) {
 	d.apply(createQueue("q"), send("q", 1), createSet("s", "q"))
 	before, s := lasting(d.fsm), d.fsm.state
 	for kind := store.DueDelayed; kind <= store.DueSet; kind++ {
-		for _, owner := range []uint64{s.queues["q"].rec.Id, s.sets.byName["s"].rec.Id, 999} {
+		for _, owner := range []uint64{s.queues["q"].Rec.Id, s.sets.byName["s"].rec.Id, 999} {
 			s.addDue(store.Due{At: d.now + 2, Kind: kind, Owner: owner})
 		}
 	}
@@ -134,7 +134,7 @@ func TestTimerWithoutOwnerIsSetAgain(t *testing.T) {
 		defer d.close()
 		d.apply(createQueue("q"), createQueue("other"), delayedSend("q", 1, 1), delayedSend("q", 99, 10), delayedSend("other", 1_000, 10))
 		s := d.fsm.state
-		s.addDue(store.Due{At: s.now + 10_000, Kind: store.DueDelayed, Owner: s.queues["q"].rec.Id})
+		s.addDue(store.Due{At: s.Now + 10_000, Kind: store.DueDelayed, Owner: s.queues["q"].Rec.Id})
 		d.now += 1_000
 		if d.apply(tick()); restart {
 			d.close()

@@ -1,6 +1,10 @@
 package fsm
 
-import "github.com/fastqueue/fastqueue/fsm/store"
+import (
+	"github.com/fastqueue/fastqueue/fsm/access"
+	"github.com/fastqueue/fastqueue/fsm/internal/queuestate"
+	"github.com/fastqueue/fastqueue/fsm/store"
+)
 
 // A timer is a key in the store. Queues, sets, scopes and sessions also have its time in their records, so that they can remove it.
 // Only setTimer changes such a field, and it changes the key with it.
@@ -8,7 +12,7 @@ import "github.com/fastqueue/fastqueue/fsm/store"
 func (s *state) firstDue() (store.Due, bool) {
 	return s.due.first(func(from store.Due, max int) []store.Due {
 		items := make([]store.Due, 0, max)
-		s.batch.Scan(from.Key(), store.DueEnd(), func(key, _ []byte) bool {
+		s.Batch.Scan(from.Key(), store.DueEnd(), func(key, _ []byte) bool {
 			items = append(items, store.ParseDue(key))
 			return len(items) < max
 		})
@@ -18,12 +22,12 @@ func (s *state) firstDue() (store.Due, bool) {
 
 // addDue schedules d. Callers must not schedule d twice.
 func (s *state) addDue(d store.Due) {
-	s.batch.Add(d.Key(), nil)
+	s.Batch.Add(d.Key(), nil)
 	s.due.insert(d)
 }
 
 func (s *state) removeDue(d store.Due) {
-	s.batch.Delete(d.Key())
+	s.Batch.Delete(d.Key())
 	s.due.remove(d)
 }
 
@@ -51,20 +55,20 @@ func (s *state) takeDue(d store.Due) bool {
 func (s *state) hasOwner(d store.Due) bool {
 	switch d.Kind {
 	case store.DueClock:
-		k := s.accounts.keyIDs[d.Owner]
-		return k != nil && expiryDue(k) == d
+		k := s.accounts.KeyIDs[d.Owner]
+		return k != nil && access.ExpiryDue(k) == d
 	case store.DueTask:
 		i, ok := s.taskIndex(d.Owner)
-		return ok && ended(s.tasks[i]) // Rewind does not keep the distance between the end and the timer
+		return ok && queuestate.TaskEnded(s.tasks[i]) // Rewind does not keep the distance between the end and the timer
 	case store.DueOrphans, store.DueRemains, store.DueFamily: // no release has left one behind
 		return true
 	case store.DueCount:
 		return s.uncounted != nil
 	case store.DueQuota:
-		t := s.quotas.byID[d.Owner]
-		return t != nil && t.rec.Load().DueMs == d.At
+		t := s.quotas.ByID[d.Owner]
+		return t != nil && t.Rec.Load().DueMs == d.At
 	case store.DueAudit:
-		return d.Owner == 0 && s.audit.length() > 1
+		return d.Owner == 0 && s.audit.Length() > 1
 	}
 	return s.timerField(d) != nil
 }
@@ -74,16 +78,16 @@ func (s *state) timerField(d store.Due) (field *int64) {
 	switch d.Kind {
 	case store.DueDelayed, store.DueLeased, store.DueKey, store.DueRetention, store.DueRate, store.DueFinished, store.DueGroupRate,
 		store.DueNotices, store.DueLabels:
-		if q := s.byID[d.Owner]; q != nil && q.hasTimer(d.Kind) {
-			field = q.due(d.Kind)
+		if q := s.byID[d.Owner]; q != nil && q.HasTimer(d.Kind) {
+			field = q.Due(d.Kind)
 		}
 	case store.DueSet:
 		if t := s.sets.byID[d.Owner]; t != nil {
 			field = &t.rec.DueMs
 		}
 	case store.DueResult:
-		if c := s.results.scopes[d.Owner]; c != nil {
-			field = &c.rec.DueMs
+		if c := s.results.Scopes[d.Owner]; c != nil {
+			field = &c.Rec.DueMs
 		}
 	case store.DueClient:
 		if c := s.clients.byID[d.Owner]; c != nil {
@@ -99,49 +103,20 @@ func (s *state) timerField(d store.Due) (field *int64) {
 // schedule makes sure that a timer of a queue expires no later than at. That of the delayed or leased
 // messages stays when the first message leaves, because this is cheaper than a new timer for each message.
 func (s *state) schedule(q *queue, kind store.DueKind, at int64) {
-	if due := q.due(kind); *due == 0 || at < *due {
+	if due := q.Due(kind); *due == 0 || at < *due {
 		if kind == store.DueDelayed {
-			s.dropForgotten(store.Due{At: at, Kind: kind, Owner: q.rec.Id})
+			s.dropForgotten(store.Due{At: at, Kind: kind, Owner: q.Rec.Id})
 		}
-		s.setTimer(due, kind, q.rec.Id, at)
+		s.setTimer(due, kind, q.Rec.Id, at)
 	}
 }
 
 // dropForgotten removes a timer that a queue of an earlier release has forgotten, before the queue sets it again. The window would
 // otherwise have it twice, but only until a restart.
 func (s *state) dropForgotten(d store.Due) {
-	if _, ok := s.batch.Get(d.Key()); ok {
+	if _, ok := s.Batch.Get(d.Key()); ok {
 		s.removeDue(d)
 	}
 }
 
-func (s *state) unschedule(q *queue, kind store.DueKind) { s.setTimer(q.due(kind), kind, q.rec.Id, 0) }
-
-// hasTimer reports whether the record of a queue has the part with the time of a timer.
-func (q *queueRecord) hasTimer(kind store.DueKind) bool {
-	return (kind != store.DueFinished || q.rec.Finished != nil) && (kind != store.DueGroupRate || q.rec.GroupRates != nil) &&
-		(kind != store.DueNotices || q.rec.Notices != nil) && (kind != store.DueLabels || q.rec.Unindexed != nil)
-}
-
-// due returns when a timer of the queue expires; 0: there is none.
-func (q *queueRecord) due(kind store.DueKind) *int64 {
-	switch kind {
-	case store.DueLeased:
-		return &q.rec.LeaseDueMs
-	case store.DueRetention:
-		return &q.rec.ExpireDueMs
-	case store.DueKey:
-		return &q.rec.KeyDueMs
-	case store.DueRate:
-		return &q.rec.RateDueMs
-	case store.DueFinished:
-		return &q.rec.Finished.DueMs
-	case store.DueGroupRate:
-		return &q.rec.GroupRates.DueMs
-	case store.DueNotices:
-		return &q.rec.Notices.DueMs
-	case store.DueLabels:
-		return &q.rec.Unindexed.DueMs
-	}
-	return &q.rec.DelayDueMs
-}
+func (s *state) unschedule(q *queue, kind store.DueKind) { s.setTimer(q.Due(kind), kind, q.Rec.Id, 0) }

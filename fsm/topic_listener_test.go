@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 func TestListenersStopNeitherOwnerNorPublisher(t *testing.T) {
@@ -19,17 +20,17 @@ func TestListenersStopNeitherOwnerNorPublisher(t *testing.T) {
 		return c
 	}
 	commands := []*fsmpb.Command{topic}
-	for i := range MaxSubscribers {
+	for i := range limits.MaxSubscribers {
 		commands = append(commands, subscriber(fmt.Sprint("pod-", i), 600))
 	}
 	d.apply(commands...)
-	d.apply(subscriber("ledger", 0), sendAll("events", &fsmpb.NewMessage{Content: make([]byte, MaxCopiesBytes/100)}))
+	d.apply(subscriber("ledger", 0), sendAll("events", &fsmpb.NewMessage{Content: make([]byte, limits.MaxCopiesBytes/100)}))
 	for queue, want := range map[string]int64{"ledger": 1, "pod-0": 1, "pod-99": 1, "pod-100": 0} {
 		if got, _ := d.fsm.ReadyMessages(queue); got != want {
 			t.Errorf("%s has %d copies, want %d", queue, got, want)
 		}
 	}
-	if missed := d.fsm.state.queues["events"].rec.Topics.GetMissed(); missed != MaxSubscribers-100 {
+	if missed := d.fsm.state.queues["events"].Rec.Topics.GetMissed(); missed != limits.MaxSubscribers-100 {
 		t.Errorf("%d missed copies are counted", missed)
 	}
 }

@@ -5,7 +5,11 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/fastqueue/fastqueue/fsm/access"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/queuestate"
+	"github.com/fastqueue/fastqueue/fsm/setting"
 )
 
 // A queue subscribes with its setting topics. A subscription is blocking if a caller with the right manage on the topic has named it
@@ -46,13 +50,13 @@ func (f *FSM) subscribers(topic string) []*fsmpb.Subscriber {
 
 // listQueue adds a new or loaded queue to the lists of topics.
 func (s *state) listQueue(q *queue) {
-	s.relist(q, nil, q.rec.Settings.GetTopics())
+	s.relist(q, nil, q.Rec.Settings.GetTopics())
 	s.listTemporary(q)
 }
 
 // unlistQueue undoes listQueue.
 func (s *state) unlistQueue(q *queue) {
-	s.relist(q, q.rec.Settings.GetTopics(), nil)
+	s.relist(q, q.Rec.Settings.GetTopics(), nil)
 	s.unlistTemporary(q)
 }
 
@@ -63,18 +67,18 @@ func (s *state) relist(q *queue, before, after []string) {
 	defer t.mu.Unlock()
 	for _, topic := range slices.Concat(without(before, after), without(after, before)) {
 		all, change := t.subscribers[topic], int32(1)
-		i, found := slices.BinarySearchFunc(all, q.rec.Name, func(one subscriber, name string) int { return strings.Compare(one.Queue, name) })
+		i, found := slices.BinarySearchFunc(all, q.Rec.Name, func(one subscriber, name string) int { return strings.Compare(one.Queue, name) })
 		if found {
 			all, change = slices.Delete(all, i, i+1), -1
 		} else {
-			blocking := slices.Contains(q.rec.Topics.GetBlocking(), topic)
-			all = slices.Insert(all, i, subscriber{&fsmpb.Subscriber{Queue: q.rec.Name, Blocking: blocking, Temporary: q.isTemporary()}, q})
+			blocking := slices.Contains(q.Rec.Topics.GetBlocking(), topic)
+			all = slices.Insert(all, i, subscriber{&fsmpb.Subscriber{Queue: q.Rec.Name, Blocking: blocking, Temporary: q.IsTemporary()}, q})
 		}
 		if t.subscribers[topic] = all; len(all) == 0 {
 			delete(t.subscribers, topic)
 		}
-		if !q.isTemporary() {
-			s.needs.add(topic, needOfSubscriber, change)
+		if !q.IsTemporary() {
+			s.needs.Add(topic, queuestate.NeedOfSubscriber, change)
 		}
 	}
 }
@@ -85,35 +89,35 @@ func without(names, others []string) []string {
 }
 
 // checkTopics checks the subscriptions that new settings add. before is nil for a new queue.
-func (s *state) checkTopics(by *caller, before, next *fsmpb.QueueSettings) *fsmpb.Error {
+func (s *state) checkTopics(by *access.Caller, before, next *fsmpb.QueueSettings) *fsmpb.Error {
 	for _, name := range without(next.GetTopics(), before.GetTopics()) {
 		topic, err := s.queueFor(by, fsmpb.Verb_RECEIVE, name)
 		switch count := len(s.topics.subscribers[name]); {
-		case err.GetCode() == CodeQueueNotFound:
-			return &fsmpb.Error{Code: CodeTopicNotFound, Queue: name}
+		case err.GetCode() == errcode.QueueNotFound:
+			return &fsmpb.Error{Code: errcode.TopicNotFound, Queue: name}
 		case err != nil:
 			return err
-		case !topic.isTopic():
-			return &fsmpb.Error{Code: CodeNotATopic, Queue: name}
-		case by.distrusts(topic.rec):
-			return &fsmpb.Error{Code: CodeRegisteredQueue, Queue: name}
-		case topic.rec.Settings.Fifo != next.Fifo:
-			return &fsmpb.Error{Code: CodeTopicOrder, Queue: name}
+		case !topic.IsTopic():
+			return &fsmpb.Error{Code: errcode.NotATopic, Queue: name}
+		case by.Distrusts(topic.Rec):
+			return &fsmpb.Error{Code: errcode.RegisteredQueue, Queue: name}
+		case topic.Rec.Settings.Fifo != next.Fifo:
+			return &fsmpb.Error{Code: errcode.TopicOrder, Queue: name}
 		case !s.hasRoomForSubscriber(name, mayBlock(by, next, name)):
-			return &fsmpb.Error{Code: CodeTooManySubscribers, Count: uint64(count), Limit: uint64(s.budget.subscribers), Queue: name}
+			return &fsmpb.Error{Code: errcode.TooManySubscribers, Count: uint64(count), Limit: uint64(s.budget.subscribers), Queue: name}
 		}
 	}
 	return nil
 }
 
 // mayBlock reports whether a caller can make the subscription of a queue with these settings blocking.
-func mayBlock(by *caller, settings *fsmpb.QueueSettings, topic string) bool {
-	return settings.DeleteWhenIdleS == 0 && by.may(fsmpb.Verb_MANAGE, topic)
+func mayBlock(by *access.Caller, settings *fsmpb.QueueSettings, topic string) bool {
+	return settings.DeleteWhenIdleS == 0 && by.May(fsmpb.Verb_MANAGE, topic)
 }
 
 // withBlocking returns the part of a queue record for new settings. named are the topics in the command, and nonblocking those
 // that must not block. It changes old, which can be nil.
-func withBlocking(by *caller, old *fsmpb.QueueTopics, named, nonblocking []string, next *fsmpb.QueueSettings) *fsmpb.QueueTopics {
+func withBlocking(by *access.Caller, old *fsmpb.QueueTopics, named, nonblocking []string, next *fsmpb.QueueSettings) *fsmpb.QueueTopics {
 	var blocking []string
 	for _, name := range without(next.GetTopics(), nonblocking) {
 		if slices.Contains(named, name) && mayBlock(by, next, name) || slices.Contains(old.GetBlocking(), name) {
@@ -130,19 +134,19 @@ func withBlocking(by *caller, old *fsmpb.QueueTopics, named, nonblocking []strin
 }
 
 // putSettings gives a queue other settings, which have been checked.
-func (s *state) putSettings(by *caller, q *queue, named, nonblocking []string, next *fsmpb.QueueSettings) {
+func (s *state) putSettings(by *access.Caller, q *queue, named, nonblocking []string, next *fsmpb.QueueSettings) {
 	s.touch(q)
-	before, blocked := q.rec.Settings, q.rec.Topics.GetBlocking()
-	q.rec.Settings, q.rec.ModifiedMs, q.rec.Topics = next, s.now, withBlocking(by, q.rec.Topics, named, nonblocking, next)
-	unchanged := without(without(before.GetTopics(), nonblocking), without(q.rec.Topics.GetBlocking(), blocked))
+	before, blocked := q.Rec.Settings, q.Rec.Topics.GetBlocking()
+	q.Rec.Settings, q.Rec.ModifiedMs, q.Rec.Topics = next, s.Now, withBlocking(by, q.Rec.Topics, named, nonblocking, next)
+	unchanged := without(without(before.GetTopics(), nonblocking), without(q.Rec.Topics.GetBlocking(), blocked))
 	s.relist(q, before.GetTopics(), unchanged) // those that may have changed their kind join again
 	s.relist(q, unchanged, next.GetTopics())
 }
 
 // unsubscribe ends a subscription if it exists. q can be nil.
 func (s *state) unsubscribe(q *queue, topic string) {
-	if q != nil && slices.Contains(q.rec.Settings.GetTopics(), topic) {
-		others := &fsmpb.TopicList{Names: without(q.rec.Settings.Topics, []string{topic})}
-		s.putSettings(&caller{}, q, nil, nil, updated(q.rec.Settings, &fsmpb.UpdateQueue{Topics: others}))
+	if q != nil && slices.Contains(q.Rec.Settings.GetTopics(), topic) {
+		others := &fsmpb.TopicList{Names: without(q.Rec.Settings.Topics, []string{topic})}
+		s.putSettings(&access.Caller{}, q, nil, nil, setting.Updated(q.Rec.Settings, &fsmpb.UpdateQueue{Topics: others}))
 	}
 }

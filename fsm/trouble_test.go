@@ -162,7 +162,7 @@ func TestProgressOfEndedJobsIsForgotten(t *testing.T) {
 		w.renew(job, &fsmpb.VisibilityChange{Progress: new("half")})
 		w.finish(job)
 	}
-	if n := len(w.fsm.shared.queue("q").progress.byNumber); n > 5 {
+	if n := len(w.fsm.published.Queue("q").Progress.ByNumber); n > 5 {
 		t.Errorf("the queue remembers %d jobs", n)
 	}
 	if q := w.expect("in the end", 1, false); q.Hung.GetSinceMs() != reported {

@@ -12,7 +12,7 @@ import (
 
 // editState writes records that no command of this version writes. That takes one log index.
 func editState(f *FSM, edit func(*state)) {
-	f.state.batch = f.store.NewBatch()
+	f.state.Batch = f.store.NewBatch()
 	edit(f.state)
 	position := f.store.Position()
 	position.Index++
@@ -37,7 +37,7 @@ func TestRaiseGivesOldQueuesTheEdition(t *testing.T) {
 		s := newScenario(t)
 		s.run("create-queue first\ncreate-queue named\ncreate-topic news\n----")
 		s.edit(func(s *state) {
-			s.queues["first"].rec.Settings.Edition, s.queues["named"].rec.Settings.Edition = 0, 1
+			s.queues["first"].Rec.Settings.Edition, s.queues["named"].Rec.Settings.Edition = 0, 1
 			s.cluster.Level = level
 			s.raise(MaxLevel)
 		})
@@ -101,7 +101,7 @@ func TestUnboundChildOfAnOldStateOutlastsItsParent(t *testing.T) {
 	s.run("create-queue q\ncreate-queue parts\nsend q order\nreceive q\ncall q r1 ship to=parts children=2\npeek parts\n----")
 	parent, child := s.numberOf("m1"), s.numberOf("m2")
 	s.edit(func(s *state) {
-		s.batch.Set(store.LinkKey(parent, child), s.encode(&fsmpb.Link{Queue: s.queues["parts"].rec.Id}))
+		s.Batch.Set(store.LinkKey(parent, child), s.Encode(&fsmpb.Link{Queue: s.queues["parts"].Rec.Id}))
 	})
 	s.expect(`delete q m1
 tick 1s
@@ -132,7 +132,7 @@ tick 1m
 		s.edit(func(s *state) {
 			q := s.queues["q"]
 			m := s.listed(q, number)
-			if got := [...]bool{q.rec.ServedMs != 0, m.binds, m.abandonedIn != ""}; got != [...]bool{want, want, want} {
+			if got := [...]bool{q.Rec.ServedMs != 0, m.Binds, m.AbandonedIn != ""}; got != [...]bool{want, want, want} {
 				t.Errorf("at level %d, served_ms, binds and abandonedIn are set: %v", level, got)
 			}
 		})

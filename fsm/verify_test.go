@@ -10,6 +10,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
+	"github.com/fastqueue/fastqueue/fsm/internal/verify"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
@@ -32,12 +34,12 @@ type records map[string][]byte
 
 func newFullState(t *testing.T) fullState {
 	s := fullState{newScenario(t), records{}}
-	s.fsm.state.budget.indexedKeys = 0      // the first key has its position in the store
+	s.fsm.state.budget.IndexedKeys = 0      // the first key has its position in the store
 	s.fsm.state.budget.expiredBytes = 5_000 // the count of bytes stops after the large result
 	first := s.run(`create-queue q retention=600 deduplication_window=60
 send q leased key=unhashed group=g
 ----`)
-	s.fsm.state.budget.indexedKeys = defaultBudgets.indexedKeys
+	s.fsm.state.budget.IndexedKeys = defaultBudgets.IndexedKeys
 	second := s.run(`update-queue q keep_finished=60 max_per_second=3
 create-set s q end
 send q dead done group=g key=hashed
@@ -130,7 +132,7 @@ update-queue relabelled labels=order
 }
 
 // problemsWith verifies the state with some other records, and then takes them back.
-func (s fullState) problemsWith(changed records) []Problem {
+func (s fullState) problemsWith(changed records) []verify.Problem {
 	write := func(from records) {
 		b, p := s.fsm.store.NewBatch(), s.fsm.Position()
 		for key := range changed {
@@ -151,7 +153,7 @@ func (s fullState) problemsWith(changed records) []Problem {
 func (s fullState) finds(text string, changed records) {
 	s.t.Helper()
 	got := s.problemsWith(changed)
-	if !slices.ContainsFunc(got, func(p Problem) bool { return !p.Harmless && strings.Contains(p.Text, text) }) {
+	if !slices.ContainsFunc(got, func(p verify.Problem) bool { return !p.Harmless && strings.Contains(p.Text, text) }) {
 		s.t.Errorf("with %.40q, the problems are %v, want one with %q", changed, got, text)
 	}
 }
@@ -164,7 +166,7 @@ func findsEdits[T any, P interface {
 	s.t.Helper()
 	for text, edit := range edits {
 		record := P(new(T))
-		s.fsm.state.decode(key, s.records[string(key)], record)
+		s.fsm.state.Decode(key, s.records[string(key)], record)
 		edit(record)
 		s.finds(text, records{string(key): encode(record)})
 	}
@@ -186,7 +188,7 @@ func TestVerifyFindsDamageOfEveryRecord(t *testing.T) {
 		if !isReleased && !strings.Contains("IQabjly", key[:1]) && key != string(store.QueueKey("ordered")) && key != string(store.QueueKey("purged")) {
 			s.finds("", records{key: nil})
 		}
-		isLeft := strings.HasPrefix(key, string(store.StepKey(s.fsm.state.queues["gone"].rec.Id, 0, 0)[:9]))
+		isLeft := strings.HasPrefix(key, string(store.StepKey(s.fsm.state.queues["gone"].Rec.Id, 0, 0)[:9]))
 		if !strings.Contains("de", key[:1]) && !isLeft { // these can have any value
 			s.finds("", records{key: {0xff}})
 		}
@@ -198,7 +200,7 @@ func TestVerifyFindsDamageOfEveryRecord(t *testing.T) {
 			s.finds("of the deleted", records{key[:1] + "\x01" + key[2:]: value})
 		}
 	}
-	if len(tables) != tableCount() || len(timers) != len(timerPurposes) {
+	if len(tables) != verify.TableCount() || len(timers) != len(verify.TimerPurposes) {
 		t.Errorf("the state has only the tables %q and the timers %d", sortedKeys(tables), sortedKeys(timers))
 	}
 	s.finds("belongs to no table", records{"Z": {}})
@@ -208,7 +210,7 @@ func TestVerifyFindsDamageOfEveryRecord(t *testing.T) {
 
 func TestVerifyFindsWrongQueues(t *testing.T) {
 	s := newFullState(t)
-	id := s.fsm.state.queues["q"].rec.Id
+	id := s.fsm.state.queues["q"].Rec.Id
 	findsEdits(s, store.QueueKey("q"), map[string]func(*fsmpb.Queue){
 		"4 ready messages, but has 3": func(q *fsmpb.Queue) { q.Ready++ },
 		"2 delayed":                   func(q *fsmpb.Queue) { q.Delayed++ },
@@ -231,7 +233,7 @@ func TestVerifyFindsWrongQueues(t *testing.T) {
 		"finished jobs that is":       func(q *fsmpb.Queue) { q.Settings.MaxFinished = 1 },
 		"relies on a timer":           func(q *fsmpb.Queue) { q.LeaseDueMs-- },
 	})
-	findsEdits(s, store.GroupKey(id, hashOfGroup("g")), map[string]func(*fsmpb.Group){
+	findsEdits(s, store.GroupKey(id, jobstate.HashOfGroup("g")), map[string]func(*fsmpb.Group){
 		"3 ready messages, but has 2": func(g *fsmpb.Group) { g.Ready++ },
 		"held messages":               func(g *fsmpb.Group) { g.Held++ },
 		"has no turn":                 func(g *fsmpb.Group) { g.Turn-- },
@@ -241,8 +243,8 @@ func TestVerifyFindsWrongQueues(t *testing.T) {
 	})
 	findsEdits(s, store.MessageKey(id, 1), map[string]func(*fsmpb.Message){"does not fit": func(m *fsmpb.Message) { m.Priority++ }})
 	s.finds("leftover items among", records{string(store.ReadyKey(id, 0, 0, 1)): {0}})
-	s.finds("leftover items in", records{string(store.TimelineKey(id, byte(dead), s.now, 1)): {}})
-	s.finds("leftover deduplication keys", records{string(store.KeyKey(id, "k")): takenKey{number: 1}.encode()})
+	s.finds("leftover items in", records{string(store.TimelineKey(id, byte(jobstate.Dead), s.now, 1)): {}})
+	s.finds("leftover deduplication keys", records{string(store.KeyKey(id, "k")): jobstate.TakenKey{Number: 1}.Encode()})
 	s.finds("left its content", records{string(store.MessageKey(id, 5)): {}})
 	s.finds("a later message will get", records{string(store.MessageKey(id, 99)): {}})
 }
@@ -263,15 +265,15 @@ func TestVerifyFindsWrongBytes(t *testing.T) {
 		"has a ceiling":     func(q *fsmpb.Quota) { q.Ceiling, q.MaxBytes = 1, 0 },
 		"the ID 1,":         func(q *fsmpb.Quota) { q.Id = 1 },
 	})
-	id := s.fsm.state.queues["q"].rec.Id
-	large, _ := decodeMessage(3, s.records[string(store.StateKey(id, 3))])
-	j := large.finishedJob()
-	key := string(j.key(id, finishedLine))
-	if j, _ = decodeFinished(finishedLine, []byte(key), s.records[key]); j.bytes != 5_106 {
-		t.Errorf("the count has stored %d bytes for the job with a large result", j.bytes)
+	id := s.fsm.state.queues["q"].Rec.Id
+	large, _ := jobstate.Decode(3, s.records[string(store.StateKey(id, 3))])
+	j := large.FinishedJob()
+	key := string(j.Key(id, jobstate.FinishedLine))
+	if j, _ = jobstate.DecodeFinished(jobstate.FinishedLine, []byte(key), s.records[key]); j.Bytes != 5_106 {
+		t.Errorf("the count has stored %d bytes for the job with a large result", j.Bytes)
 	}
-	j.bytes++
-	s.finds("wrong among the finished jobs", records{key: j.value()})
+	j.Bytes++
+	s.finds("wrong among the finished jobs", records{key: j.Value()})
 }
 
 func TestVerifyFindsWrongKeysAndRates(t *testing.T) {
@@ -286,23 +288,23 @@ func TestVerifyFindsWrongKeysAndRates(t *testing.T) {
 		"messages of paused groups":  func(q *fsmpb.Queue) { q.PausedReady++ },
 		"ms late":                    func(q *fsmpb.Queue) { q.GroupRates.ReviewFrom = 1 },
 	})
-	findsEdits(s, store.GroupRateKey(q.rec.Id, hashOfGroup("g")), map[string]func(*fsmpb.GroupRate){
+	findsEdits(s, store.GroupRateKey(q.Rec.Id, jobstate.HashOfGroup("g")), map[string]func(*fsmpb.GroupRate){
 		"although its rate allows": func(r *fsmpb.GroupRate) { r.Limited = false },
 		"never looks at the rate":  func(r *fsmpb.GroupRate) { r.DueMs++ },
 	})
-	findsEdits(s, store.GroupKey(q.rec.Id, hashOfGroup("g")), map[string]func(*fsmpb.Group){
+	findsEdits(s, store.GroupKey(q.Rec.Id, jobstate.HashOfGroup("g")), map[string]func(*fsmpb.Group){
 		"has reached its rate": func(g *fsmpb.Group) { g.Limited = false },
 		"about its pause":      func(g *fsmpb.Group) { g.Paused = true },
 	})
-	key := store.StateKey(q.rec.Id, q.rec.KeyIndex.Highest)
-	older, _ := decodeMessage(q.rec.KeyIndex.Highest, s.records[string(key)])
-	older.replacedBy = 0
-	s.finds("will not end its wait", records{string(key): older.encode()})
+	key := store.StateKey(q.Rec.Id, q.Rec.KeyIndex.Highest)
+	older, _ := jobstate.Decode(q.Rec.KeyIndex.Highest, s.records[string(key)])
+	older.ReplacedBy = 0
+	s.finds("will not end its wait", records{string(key): older.Encode()})
 }
 
 func TestVerifyFindsWrongSteps(t *testing.T) {
 	s := newFullState(t)
-	id, number, parts := s.fsm.state.queues["flows"].rec.Id, s.receipts[5].Number, s.fsm.state.queues["parts"].rec
+	id, number, parts := s.fsm.state.queues["flows"].Rec.Id, s.receipts[5].Number, s.fsm.state.queues["parts"].Rec
 	findsEdits(s, store.QueueKey("flows"), map[string]func(*fsmpb.Queue){
 		"records of steps": func(q *fsmpb.Queue) { q.Steps.Records++ },
 		"3 jobs that wait": func(q *fsmpb.Queue) { q.Steps.Waiting++ },
@@ -320,16 +322,16 @@ func TestVerifyFindsWrongSteps(t *testing.T) {
 	s.finds("has lost a step", records{string(store.StepKey(id, number, 1)): nil})
 	s.finds("leftover steps", records{string(store.StepKey(id, number, 3)): {}})
 	s.finds("belongs to nothing", records{string(store.ChildKey(99, 1)): s.records[string(child)]})
-	for text, edit := range map[string]func(*message){
-		"wrong count of the children": func(m *message) { m.open++ },
-		"wrong count of children":     func(m *message) { m.waitsOn = onSignal },
-		"does not fit its steps":      func(m *message) { m.signals-- },
-		"waits, but is not delayed":   func(m *message) { m.state = leased },
+	for text, edit := range map[string]func(*jobstate.Message){
+		"wrong count of the children": func(m *jobstate.Message) { m.Open++ },
+		"wrong count of children":     func(m *jobstate.Message) { m.WaitsOn = jobstate.OnSignal },
+		"does not fit its steps":      func(m *jobstate.Message) { m.Signals-- },
+		"waits, but is not delayed":   func(m *jobstate.Message) { m.State = jobstate.Leased },
 	} {
 		key := string(store.StateKey(id, number))
-		m, _ := decodeMessage(number, s.records[key])
+		m, _ := jobstate.Decode(number, s.records[key])
 		edit(&m)
-		s.finds(text, records{key: m.encode()})
+		s.finds(text, records{key: m.Encode()})
 	}
 }
 
@@ -348,7 +350,7 @@ func TestVerifyFindsWrongTopics(t *testing.T) {
 	findsEdits(s, store.QueueKey("news"), map[string]func(*fsmpb.Queue){
 		"has settings that a topic cannot have": func(q *fsmpb.Queue) { q.Settings.DeduplicationWindowS = 0 },
 	})
-	s.finds("is a topic, but stores messages", records{string(store.MessageKey(s.fsm.state.queues["news"].rec.Id, 1)): {}})
+	s.finds("is a topic, but stores messages", records{string(store.MessageKey(s.fsm.state.queues["news"].Rec.Id, 1)): {}})
 }
 
 func TestVerifyFindsWrongRecords(t *testing.T) {
@@ -375,7 +377,7 @@ func TestVerifyFindsWrongRecords(t *testing.T) {
 	})
 	findsEdits(s, store.TaskKey(s.tasks[1]), map[string]func(*fsmpb.Task){"deleted queue": func(t *fsmpb.Task) { t.Queue = 99 }})
 	findsEdits(s, store.UserKey("admin"), map[string]func(*fsmpb.User){"no admin": func(u *fsmpb.User) { u.Can = nil }})
-	findsEdits(s, store.APIKey(s.fsm.state.accounts.keyIDs[s.keys[0].Id].Hash), map[string]func(*fsmpb.APIKey){
+	findsEdits(s, store.APIKey(s.fsm.state.accounts.KeyIDs[s.keys[0].Id].Hash), map[string]func(*fsmpb.APIKey){
 		"deleted user": func(k *fsmpb.APIKey) { k.Owner = "gone" },
 		"the ID 1,":    func(k *fsmpb.APIKey) { k.Id = 1 },
 		"the ID 99,":   func(k *fsmpb.APIKey) { k.Id = 99 },
@@ -385,12 +387,12 @@ func TestVerifyFindsWrongRecords(t *testing.T) {
 func TestVerifyFindsLateTimers(t *testing.T) {
 	s := newFullState(t)
 	for _, kind := range []store.DueKind{store.DueDelayed, store.DueLeased, store.DueRetention, store.DueKey, store.DueRate, store.DueFinished} {
-		q := &queue{rec: proto.CloneOf(s.fsm.state.queues["q"].rec)}
-		right := store.Due{At: *q.due(kind), Kind: kind, Owner: q.rec.Id}
-		late := store.Due{At: right.At + 1, Kind: kind, Owner: q.rec.Id}
-		*q.due(kind)++
-		s.finds(timerPurposes[kind]+" that is 1 ms late", records{
-			string(right.Key()): nil, string(late.Key()): {}, string(store.QueueKey("q")): encode(q.rec),
+		q := &queue{Rec: proto.CloneOf(s.fsm.state.queues["q"].Rec)}
+		right := store.Due{At: *q.Due(kind), Kind: kind, Owner: q.Rec.Id}
+		late := store.Due{At: right.At + 1, Kind: kind, Owner: q.Rec.Id}
+		*q.Due(kind)++
+		s.finds(verify.TimerPurposes[kind]+" that is 1 ms late", records{
+			string(right.Key()): nil, string(late.Key()): {}, string(store.QueueKey("q")): encode(q.Rec),
 		})
 	}
 	clock := bytes.Clone(s.records[string(store.ClockKey())])
@@ -400,16 +402,16 @@ func TestVerifyFindsLateTimers(t *testing.T) {
 
 func TestHarmlessProblemsHideNoOthers(t *testing.T) {
 	s, changed := newFullState(t), records{}
-	for i := range uint64(2 * maxProblems) {
+	for i := range uint64(2 * verify.MaxProblems) {
 		changed[string(store.Due{At: s.now + 1, Kind: store.DueDelayed, Owner: i}.Key())] = []byte{}
 	}
-	if got := s.problemsWith(changed); len(got) != maxProblems || !got[0].Harmless {
+	if got := s.problemsWith(changed); len(got) != verify.MaxProblems || !got[0].Harmless {
 		t.Errorf("timers without owners cause %v", got)
 	}
-	for i := range uint64(2 * maxProblems) {
-		changed[string(store.MessageKey(s.fsm.state.queues["q"].rec.Id, 100+i))] = []byte{0xff}
+	for i := range uint64(2 * verify.MaxProblems) {
+		changed[string(store.MessageKey(s.fsm.state.queues["q"].Rec.Id, 100+i))] = []byte{0xff}
 	}
-	if got := s.problemsWith(changed); len(got) != 2*maxProblems || got[0].Harmless {
+	if got := s.problemsWith(changed); len(got) != 2*verify.MaxProblems || got[0].Harmless {
 		t.Errorf("with damaged messages, the problems are %v", got)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
 )
 
 // A frozen view would move the write buffer to Pebble, also for messages that are deleted soon.
@@ -18,11 +19,11 @@ func TestFrequentQueriesKeepRecentWritesInMemory(t *testing.T) {
 			"a login":          {Op: &fsmpb.Query_GetUser{GetUser: &fsmpb.GetUser{Name: "admin"}}},
 		} {
 			q.Principal = caller
-			v := s.fsm.currentView()
-			if r := v.query(q); r.Error != nil || r.Value == nil {
+			v := s.fsm.CurrentView()
+			if r := v.Query(q); r.Error != nil || r.Value == nil {
 				t.Errorf("the query of %s returned %v", name, r)
 			}
-			if v.isFrozen() {
+			if v.IsFrozen() {
 				t.Errorf("the query of %s has moved the write buffer to Pebble", name)
 			}
 			v.Close()
@@ -62,7 +63,7 @@ func TestKeyFindsAJobDuringReplacements(t *testing.T) {
 			for seen, last := 0, uint64(0); seen < 200; {
 				r := d.query(peek)
 				m := only(r.GetPeek().GetMessages())
-				if m == nil || m.State != ready {
+				if m == nil || m.State != jobstate.Ready {
 					t.Fatalf("the key always has a ready job, but the answer is %v", r)
 				}
 				if m.Number != last {

@@ -22,8 +22,8 @@ type Changes struct {
 // publishChanges reports the changes of a batch that is committed.
 func (f *FSM) publishChanges() {
 	if counts := &f.state.newOutput; *counts != (outputCounts{}) {
-		f.shared.storedOutput.Add(counts.stored)
-		f.shared.missingOutput.Add(counts.missing)
+		f.published.StoredOutput.Add(counts.stored)
+		f.published.MissingOutput.Add(counts.missing)
 		*counts = outputCounts{}
 	}
 	c := &f.state.changes
@@ -40,24 +40,4 @@ func SubjectOf(q *fsmpb.Query) Subject {
 		return Subject{Name: set.Name}
 	}
 	return Subject{Number: q.GetPeekMessages().GetNumber(), Name: q.GetPeekMessages().GetKey()}
-}
-
-// Look runs a query that waits, and reports whether its wait is over.
-func (f *reader) Look(q *fsmpb.Query) (result *fsmpb.QueryResult, isOver bool) {
-	result = f.Query(q)
-	var m *fsmpb.PeekedMessage
-	if found := result.GetPeek().GetMessages(); len(found) > 0 {
-		m = found[0]
-	}
-	switch {
-	case q.GetPeekMessages().GetForKey():
-		return result, result.Error.GetCode() != CodeKeyNotTaken && result.Error.GetCode() != CodeMessageNotFound
-	case result.GetSet() != nil:
-		return result, result.GetSet().EndedMs != 0
-	case m == nil || m.State >= dead:
-		return result, true
-	case m.KeepS == 0:
-		return &fsmpb.QueryResult{Error: reject(CodeNotKept)}, true
-	}
-	return result, len(result.GetPeek().GetOutput()) > 0
 }

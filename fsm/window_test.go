@@ -11,6 +11,9 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
+	"github.com/fastqueue/fastqueue/fsm/query"
+	"github.com/fastqueue/fastqueue/fsm/rights"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
@@ -95,23 +98,23 @@ func checkCounters(t *testing.T, f *FSM) {
 		return n
 	}
 	for name, q := range f.state.queues {
-		if got := count(store.Ready(q.rec.Id)); got != q.rec.Ready {
-			t.Errorf("%s: %d ready by the record, %d in the table", name, q.rec.Ready, got)
+		if got := count(store.Ready(q.Rec.Id)); got != q.Rec.Ready {
+			t.Errorf("%s: %d ready by the record, %d in the table", name, q.Rec.Ready, got)
 		}
-		for _, state := range []fsmpb.MessageState{delayed, leased, dead} {
-			if got := count(store.Timeline(q.rec.Id, byte(state))); got != *q.counter(state) {
-				t.Errorf("%s: %d %s by the record, %d in the table", name, *q.counter(state), state, got)
+		for _, state := range []fsmpb.MessageState{jobstate.Delayed, jobstate.Leased, jobstate.Dead} {
+			if got := count(store.Timeline(q.Rec.Id, byte(state))); got != *q.Counter(state) {
+				t.Errorf("%s: %d %s by the record, %d in the table", name, *q.Counter(state), state, got)
 			}
 		}
-		if got := count(store.Keys(q.rec.Id)); got != q.rec.Keys {
-			t.Errorf("%s: %d deduplication keys by the record, %d in the table", name, q.rec.Keys, got)
+		if got := count(store.Keys(q.Rec.Id)); got != q.Rec.Keys {
+			t.Errorf("%s: %d deduplication keys by the record, %d in the table", name, q.Rec.Keys, got)
 		}
-		all := q.rec.Finished
-		if got, early := count(store.Timeline(q.rec.Id, byte(finishedLine))), count(store.Timeline(q.rec.Id, byte(earlyLine))); got != all.GetCount() || early != all.GetEarly() {
+		all := q.Rec.Finished
+		if got, early := count(store.Timeline(q.Rec.Id, byte(jobstate.FinishedLine))), count(store.Timeline(q.Rec.Id, byte(jobstate.EarlyLine))); got != all.GetCount() || early != all.GetEarly() {
 			t.Errorf("%s: the finished jobs are %v by the record, %d and %d in the tables", name, all, got, early)
 		}
-		contents := q.length() + all.GetCount() - all.GetNotes()
-		if got := count(store.Messages(q.rec.Id)); got != contents {
+		contents := q.Length() + all.GetCount() - all.GetNotes()
+		if got := count(store.Messages(q.Rec.Id)); got != contents {
 			t.Errorf("%s: %d messages by the record, %d in the table", name, contents, got)
 		}
 	}
@@ -145,21 +148,21 @@ func checkUsers(t *testing.T, f *FSM) {
 	v := f.View()
 	defer v.Close()
 	count := func(lower, upper []byte) (n int) {
-		v.scan(lower, upper, func(_, _ []byte) bool { n++; return true })
+		v.Scan(lower, upper, func(_, _ []byte) bool { n++; return true })
 		return n
 	}
-	for name, u := range f.state.accounts.users {
+	for name, u := range f.state.accounts.Users {
 		if !proto.Equal(v.User(name), u) {
 			t.Errorf("%s: the state has %v and the store %v", name, u, v.User(name))
 		}
 	}
-	for hash, k := range f.state.accounts.apiKeys {
-		if stored := get(v, store.APIKey([]byte(hash)), &fsmpb.APIKey{}); !proto.Equal(stored, k) || f.state.accounts.keyIDs[k.Id] != k {
+	for hash, k := range f.state.accounts.APIKeys {
+		if stored := query.Record(v, store.APIKey([]byte(hash)), &fsmpb.APIKey{}); !proto.Equal(stored, k) || f.state.accounts.KeyIDs[k.Id] != k {
 			t.Errorf("the state has the API key %v and the store %v", k, stored)
 		}
 	}
-	if all := count(store.APIKeys()); all != len(f.state.accounts.apiKeys) || all != len(f.state.accounts.keyIDs) {
-		t.Errorf("%d API keys in the store, %d and %d in the state", all, len(f.state.accounts.apiKeys), len(f.state.accounts.keyIDs))
+	if all := count(store.APIKeys()); all != len(f.state.accounts.APIKeys) || all != len(f.state.accounts.KeyIDs) {
+		t.Errorf("%d API keys in the store, %d and %d in the state", all, len(f.state.accounts.APIKeys), len(f.state.accounts.KeyIDs))
 	}
 }
 
@@ -272,7 +275,7 @@ func (g *generator) userCommand() *fsmpb.Command {
 		c.Op = &fsmpb.Command_Logout{Logout: &fsmpb.Logout{User: family.User, Family: family.Id}}
 	case n < 75:
 		name := fmt.Sprintf("key %d", g.Uint64())
-		c.Op = &fsmpb.Command_CreateApiKey{CreateApiKey: &fsmpb.CreateAPIKey{Name: name, Hash: hashOf(name), ExpiresInDays: uint32(g.IntN(2)), Can: []*fsmpb.Right{{Verb: fsmpb.Verb_MANAGE, Pattern: AnyQueue}}}}
+		c.Op = &fsmpb.Command_CreateApiKey{CreateApiKey: &fsmpb.CreateAPIKey{Name: name, Hash: hashOf(name), ExpiresInDays: uint32(g.IntN(2)), Can: []*fsmpb.Right{{Verb: fsmpb.Verb_MANAGE, Pattern: rights.AnyQueue}}}}
 	case n < 82:
 		d := &fsmpb.DeleteAPIKey{Id: g.Uint64N(50)}
 		if len(g.keys) > 0 {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/codec"
 )
 
 // These tests know none of the rules of quotas. They check what a user needs: accepted work ends or
@@ -82,9 +83,9 @@ func TestAcceptedWorkEndsWithALimiter(t *testing.T) {
 		r.wantEnd()
 		r.wantBound()
 		runs++
-		tickets += uint64(bitIf(r.sawTicket, 1))
-		fullTargets += uint64(bitIf(r.sawFullTarget, 1))
-		isolations += uint64(bitIf(r.sawIsolation, 1))
+		tickets += uint64(codec.BitIf(r.sawTicket, 1))
+		fullTargets += uint64(codec.BitIf(r.sawFullTarget, 1))
+		isolations += uint64(codec.BitIf(r.sawIsolation, 1))
 	})
 	t.Logf("of %d workloads, %d have tickets, %d full targets and %d isolated jobs", runs, tickets, fullTargets, isolations)
 	if runs >= 20 && min(tickets, fullTargets, isolations) == 0 {
@@ -141,7 +142,7 @@ func TestRunawaysStopAndShowWhy(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := startWorkload(t, &workload{jobs: 1, stages: stages, queues: []workloadQueue{
-				{name: "a.loop", settings: &fsmpb.QueueSettings{Workflow: uint32(bitIf(stages[0].rollsBack, 1))}},
+				{name: "a.loop", settings: &fsmpb.QueueSettings{Workflow: uint32(codec.BitIf(stages[0].rollsBack, 1))}},
 				{name: "a.next"}, {name: "a.idle", awayToS: endlessLeaseS},
 				{name: "a.failing", settings: &fsmpb.QueueSettings{DeadLetterQueue: "a.idle"}},
 			}})

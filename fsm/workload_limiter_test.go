@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -69,7 +70,7 @@ func (r *workloadRun) checkLimiter(received []*workloadJob) {
 		}
 	}
 	for _, q := range r.fsm.state.queues {
-		r.sawTicket = r.sawTicket || len(q.rec.Limiter.GetLine()) > 0 || q.rec.WaitingGroups > 0
+		r.sawTicket = r.sawTicket || len(q.Rec.Limiter.GetLine()) > 0 || q.Rec.WaitingGroups > 0
 	}
 }
 
@@ -99,7 +100,7 @@ func (r *workloadRun) crashesOrIsolates(queue string, j *workloadJob) bool {
 // move reports whether a job has moved. Otherwise its worker waits for room.
 func (r *workloadRun) move(queue string, j *workloadJob, to string) bool {
 	err := r.must(returnJobs(queue, &fsmpb.MessageReturn{Receipt: j.receipt, Queue: to})).GetReturn().Messages[0].Error
-	if err != nil && err.Code != CodeTargetFull {
+	if err != nil && err.Code != errcode.TargetFull {
 		r.t.Fatalf("a move from %s: %v", queue, err)
 	}
 	if err == nil {

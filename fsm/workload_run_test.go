@@ -12,7 +12,10 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/codec"
+	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
 )
 
 // workloadRun plays the producer and the workers of a workload in virtual time. Like the libraries,
@@ -145,7 +148,7 @@ func (r *workloadRun) work() bool {
 			if !r.waitsForBatch(i) {
 				r.running[i] = slices.DeleteFunc(r.running[i], func(j *workloadJob) bool { return r.run(q.name, j) })
 			}
-			r.sawFullTarget = r.sawFullTarget || len(r.fsm.state.queues[q.name].rec.FullTargets) > 0
+			r.sawFullTarget = r.sawFullTarget || len(r.fsm.state.queues[q.name].Rec.FullTargets) > 0
 			r.take(i)
 		}
 		if r.progress > before {
@@ -187,9 +190,9 @@ func (r *workloadRun) take(i int) {
 	for n, receipt := range receiptsOf(result) {
 		j := r.begun[receipt.Number]
 		if j == nil {
-			v := r.fsm.currentView()
+			v := r.fsm.CurrentView()
 			job := v.Message(receipt.Queue, receipt.Number)
-			j = &workloadJob{stage: int(contentOf(job.Content).Body[0] - '0'), key: job.Key, group: job.Group}
+			j = &workloadJob{stage: int(codec.ContentOf(job.Content).Body[0] - '0'), key: job.Key, group: job.Group}
 			v.Close()
 			r.begun[receipt.Number] = j
 		}
@@ -206,7 +209,7 @@ func (r *workloadRun) holdCompensations(queue string, j *workloadJob, s stage) b
 	for ; j.compensations < len(s.sends); j.compensations++ {
 		index := s.sends[j.compensations]
 		job := &fsmpb.QueuedMessage{Queue: r.queues[r.stages[index].queue].name, Message: r.message(index)}
-		job.Message.Key, job.Message.IfExists = "", byWindow
+		job.Message.Key, job.Message.IfExists = "", jobstate.ByWindow
 		if !r.fits(queue, &fsmpb.Operation{Change: &fsmpb.VisibilityChange{
 			Receipt: j.receipt, Renewal: true, Try: &fsmpb.Try{Name: fmt.Sprint("charge", j.compensations)},
 			Rollback: &fsmpb.RollbackOptions{OnRollback: job},
@@ -276,7 +279,7 @@ func (r *workloadRun) giveBack(queue string, back *fsmpb.MessageReturn) *fsmpb.R
 // fits applies an operation, and returns false if it has no room.
 func (r *workloadRun) fits(queue string, o *fsmpb.Operation) bool {
 	err := r.must(mergedAlone(queue, o)).GetMerged().Results[0].Error
-	if err != nil && !strings.HasPrefix(err.Code, CodeQueueFull) {
+	if err != nil && !strings.HasPrefix(err.Code, errcode.QueueFull) {
 		r.t.Fatalf("an operation in %s: %v", queue, err)
 	}
 	return err == nil

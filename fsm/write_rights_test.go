@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/internal/codec"
 )
 
 // A write is a script in the language of the scenarios. A tenant runs the lines that begin with "!",
@@ -294,7 +295,7 @@ func (w write) run(t *testing.T, can []string, covered map[protoreflect.Name]boo
 func (s *scenario) lastCommand() protoreflect.Name {
 	entry, err := decodeEntry(s.logs[len(s.logs)-1].Data)
 	c := &fsmpb.Command{}
-	if err != nil || decode(entry.Commands[0], c) != nil {
+	if err != nil || codec.Decode(entry.Commands[0], c) != nil {
 		s.t.Fatal("the last log entry is damaged")
 	}
 	m := c.ProtoReflect()

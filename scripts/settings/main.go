@@ -21,7 +21,7 @@ var templateFiles embed.FS
 
 // outputs assigns each template its file.
 var outputs = []struct{ template, file string }{
-	{"fsm", "fsm/setting_gen.go"},
+	{"fsm", "fsm/setting/setting_gen.go"},
 	{"flags", "cmd/fastqueue/queue/setting_gen.go"},
 	{"console", "httpd/console/queue_setting_gen.go"},
 	{"go", "client/queue_setting_gen.go"},
