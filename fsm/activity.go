@@ -1,11 +1,16 @@
 package fsm
 
 import (
+	"maps"
+	"slices"
+
 	"github.com/hashicorp/raft"
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/history"
 	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
+	"github.com/fastqueue/fastqueue/fsm/query"
 )
 
 // The state machine counts what happens in each queue for the history. These numbers are not stored, and no result depends on them.
@@ -135,3 +140,25 @@ func (q *queue) countRelease(worker string) {
 
 // countDeath counts a message that has no attempts left, even if it moves to a dead-letter queue.
 func (q *queue) countDeath() { q.activity.Died++ }
+
+// noteProgress notes if a renewal reports progress, or begins or saves a step.
+func (s *state) noteProgress(q *queue, m *jobstate.Message, c *fsmpb.VisibilityChange) {
+	isProgress := c.Progress != nil || c.Step != nil || c.Try != nil
+	if !isProgress || s.Now-m.Received < query.EarlyProgressMS {
+		return
+	}
+	p := &q.published.Progress
+	p.Mu.Lock()
+	defer p.Mu.Unlock()
+	if p.ByNumber == nil {
+		p.ByNumber = map[uint64]int64{}
+	}
+	if uint64(len(p.ByNumber)) > 2*q.Rec.Leased {
+		for _, number := range slices.Sorted(maps.Keys(p.ByNumber)) {
+			if other, ok := s.stored(q, number); !ok || other.State != jobstate.Leased {
+				delete(p.ByNumber, number)
+			}
+		}
+	}
+	p.ByNumber[m.Number] = s.Now
+}

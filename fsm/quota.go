@@ -10,6 +10,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/internal/codec"
+	"github.com/fastqueue/fastqueue/fsm/internal/published"
 	"github.com/fastqueue/fastqueue/fsm/internal/queuestate"
 	"github.com/fastqueue/fastqueue/fsm/internal/txn"
 	"github.com/fastqueue/fastqueue/fsm/limits"
@@ -143,4 +144,18 @@ func (s *state) applyDeleteQuota(c *fsmpb.DeleteQuota) *fsmpb.Result {
 		delete(all.ByID, rec.Id)
 	})
 	return &fsmpb.Result{}
+}
+
+// trimmingShownMS is how long a quota shows that it has deleted a finished job.
+const trimmingShownMS = 15 * 60_000
+
+func (f *FSM) publishUsage() {
+	now, old := published.Usage{f.state.quotas.Sorted, f.state.uncounted != nil}, f.published.Usage.Load()
+	isSame := old != nil && old.Counting == now.Counting && len(old.Quotas) == len(now.Quotas) &&
+		(len(now.Quotas) == 0 || &old.Quotas[0] == &now.Quotas[0])
+	if !isSame {
+		f.published.Usage.Store(new(now))
+	}
+	f.published.FinishedBytes.Store(f.state.finishedBytes)
+	f.published.AllBytes.Store(f.state.allBytes)
 }

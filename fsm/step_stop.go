@@ -1,7 +1,9 @@
 package fsm
 
 import (
+	"bytes"
 	"cmp"
+	"encoding/binary"
 	"slices"
 
 	"github.com/fastqueue/fastqueue/fsm/access"
@@ -10,6 +12,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
 	"github.com/fastqueue/fastqueue/fsm/jobid"
 	"github.com/fastqueue/fastqueue/fsm/limits"
+	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
 // A stop is a cancel that the handler can catch. It is pending until the job is in a stoppable wait
@@ -212,4 +215,100 @@ func (s *state) timeOutChild(q *queue, m *jobstate.Message, text string) {
 	if isRepeated && m.WaitsOn == jobstate.OnChildren && s.endsChildren(q, m) { // the first stop has let them retry
 		s.continueCall(q, m.Number)
 	}
+}
+
+// A signal must not overtake a stop, or a late approval would ship a stopped order. So deliveries
+// show the signals that came after the stop as void, and the handler asks the node to wait. They
+// are held until the job begins a wait for a signal that the stop does not end.
+
+// putStopFirst moves the stop, which is the newest entry, before the held signals. The wait that it
+// has ended then finds it first, also when they are released. No run has seen any of these entries.
+func (s *state) putStopFirst(q *queue, m *jobstate.Message) {
+	free := m.Entries - 1
+	stop := s.step(q, m, free)
+	for position, held := free-1, m.Held; held > 0; position-- {
+		if e := s.step(q, m, position); e.Kind == fsmpb.StepKind_SIGNAL {
+			s.Batch.Set(store.StepKey(q.Rec.Id, m.Number, free), s.Encode(e))
+			s.moveName(q, m, jobstate.IndexName(e), position, free)
+			free = position
+			held--
+		}
+	}
+	s.Batch.Set(store.StepKey(q.Rec.Id, m.Number, free), s.Encode(stop))
+}
+
+// moveName records the new position of an entry with an jobstate.IndexName, which can be "".
+func (s *state) moveName(q *queue, m *jobstate.Message, name string, from, to uint16) {
+	if name == "" {
+		return
+	}
+	_, bucket := jobstate.HashOfStep(name)
+	key := store.StepKey(q.Rec.Id, m.Number, store.NameSlot(bucket))
+	items := slices.Collect(slices.Chunk(slices.Clone(s.StoredRecord(key)), jobstate.NameBytes))
+	for _, item := range items {
+		if binary.BigEndian.Uint16(item[4:]) == from {
+			binary.BigEndian.PutUint16(item[4:], to)
+		}
+	}
+	slices.SortFunc(items, func(a, b []byte) int { return bytes.Compare(b[4:], a[4:]) })
+	s.Batch.Set(key, slices.Concat(items...))
+}
+
+// finishStopped cancels a job whose handler has not caught its stop. The held sends that came after
+// the stop start a successor, as they would have after a cancel.
+func (s *state) finishStopped(q *queue, m *jobstate.Message) {
+	s.leave(q, m)
+	s.endStopped(q, m)
+}
+
+// endStopped is finishStopped for a job that has left its state. A failure that has caused a
+// rollback withdraws nothing, so the successor then gets all unread sends.
+func (s *state) endStopped(q *queue, m *jobstate.Message) {
+	passed := m.Late
+	if m.ByFailure {
+		passed = m.Signals - m.ReadSignals
+	}
+	s.cancelAndPassOn(q, m, passed, "")
+	s.countEnd(q, m, &q.activity.Deleted)
+	m.State = jobstate.Cancelled
+}
+
+// A rollback waits for the children of its job, and none begins during a commit. These two rules
+// keep children that have not got anywhere from delaying or defeating a stop.
+
+// endsChildren reports whether the stop of a job treats the children of its call as a timeout would,
+// so that they get no retries. The compensation of the call undoes whatever they have done. A job
+// that gets no retry itself passes that on, because its parent waits for the whole family.
+func (s *state) endsChildren(q *queue, m *jobstate.Message) bool {
+	if !m.TakesStop() {
+		return false
+	}
+	return m.MustEnd || m.MustRollBack() && s.hasOptions(q, m, m.WaitName)
+}
+
+// withdrawCommit runs before a stop. It voids the commit of a call that cannot have had an effect,
+// and cancels its children in the same write, so that no worker can take one in between.
+// The children of a repeated call look new, but their predecessors have run.
+func (s *state) withdrawCommit(q *queue, m *jobstate.Message) {
+	isUntouched := m.WaitsOn == jobstate.OnChildren && m.Open == m.Items && m.Links >= m.Open
+	if !isUntouched || !m.Stoppable || !m.CommitsWith(m.WaitName) {
+		return
+	}
+	call := s.stepNamed(q, m, m.WaitName)
+	if call.RepeatedAfter != 0 {
+		return
+	}
+	queues, children := make([]*queue, len(call.Children)), make([]jobstate.Message, len(call.Children))
+	for i, number := range call.Children {
+		queues[i], children[i] = s.locate(s.byID[s.link(m.Number, number).GetQueue()], number)
+		if queues[i] == nil || children[i].Deliveries > 0 || children[i].Child != jobstate.OpenChild {
+			return
+		}
+	}
+	for i := range children {
+		s.moved += s.moveCost(&children[i])
+		s.finish(queues[i], &children[i], jobstate.Cancelled, "")
+	}
+	s.withdrawn += len(children)
+	s.declineCommit(q, m)
 }
