@@ -14,7 +14,7 @@ import (
 // and timers as those of any queue.
 //
 // A delivery needs a share of the whole limiter's room, and one of its group's room
-// (limiter_group.go). Each has a line in which refused members wait (limiter_line.go).
+// (limiter_group.go). Each has a line in which refused members wait (internal/queuestate/limiter_line.go).
 //
 // A command only notes what it changes, and endCommand reviews the lines. A review in the middle
 // would see room that does not exist, because a renewal ends a lease before it begins the next one.

@@ -15,7 +15,7 @@ import (
 // line of members that wait for a turn.
 //
 // While a member's ticket waits for a turn, the member's group has Group.waits. Like a paused group,
-// it leaves the order of deliveries, and costs receives nothing. limiter_reserve.go decides which
+// it leaves the order of deliveries, and costs receives nothing. limiter.go decides which
 // of a member's tickets get a turn.
 
 // groupChange is a reason to review the line of a group.

@@ -11,7 +11,7 @@ import (
 )
 
 // A restored cluster begins with a pause by default, so that operators can look at it before jobs run again. It delivers no message, fires no
-// schedule and handles no timer but those of pause_cleanup.go. All other commands work. The pause is no setting of queues or schedules, so its end leaves those as they are.
+// schedule and handles no timer but those of cleanUpInPause. All other commands work. The pause is no setting of queues or schedules, so its end leaves those as they are.
 
 func (s *state) IsPaused() bool { return s.cluster.GetPaused() }
 

@@ -107,7 +107,7 @@ var streamLimitRows = map[string]string{
 	"Sessions":                  "MaxClientSessions MaxClientResults",
 }
 
-// unlistedLimits are the exported constants of fsm/limits.go that have no row.
+// unlistedLimits are the exported constants of fsm/limits/limits.go that have no row.
 var unlistedLimits = []string{
 	"MinRetention", "MaxTraceHeaderBytes", "MaxSubscriptionWait", // in the text of reference.md, sqs.md and stream.md
 	"MaxTaskMessages", "MaxTaskBytes", "MaxIndexedKeys", "MaxSessionResults", "MaxSessionsPerMember", // users do not meet them
@@ -173,7 +173,7 @@ func limitValues(t *testing.T) (values map[string]int64, public []string) {
 	for _, s := range fsm.QueueSettings {
 		values[s.Name+".Default"], values[s.Name+".Max"] = s.Default, s.Max
 	}
-	for _, limits := range []fixture.Constants{fixture.ConstantsOf(t, "fsm/limits.go"), fixture.HTTPLimits(t)} {
+	for _, limits := range []fixture.Constants{fixture.ConstantsOf(t, "fsm/limits/limits.go"), fixture.HTTPLimits(t)} {
 		for name := range limits {
 			if values[name] = limits.Number(t, name); token.IsExported(name) {
 				public = append(public, name)

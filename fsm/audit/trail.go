@@ -17,7 +17,7 @@ import (
 )
 
 // The audit trail says who changed the cluster. It has a record of each command that needs the right manage or admin, also if
-// the command was rejected, and of changes that the cluster makes itself. audit_action.go decides what is recorded.
+// the command was rejected, and of changes that the cluster makes itself. action.go decides what is recorded.
 
 // Equal requests within repeatWindow share a record, if it is one of the last MaxRecent.
 const (

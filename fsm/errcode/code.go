@@ -95,8 +95,8 @@ const (
 	JobStopped         = "job_stopped"
 	CompensationsHeld  = "compensations_held"
 	IsCompensation     = "compensations_held.sent"
-	ServesSaga         = "compensations_held.child"     // see erasure.go
-	JobCommitted       = "compensations_held.committed" // see step_doubt.go
+	ServesSaga         = "compensations_held.child"     // see fsm/erasure.go
+	JobCommitted       = "compensations_held.committed" // see fsm/step_commit.go
 	StillCommits       = "job_not_dead.commit"
 	SignalsFull        = "queue_full.signals"
 	SignalTooLong      = "message_too_long.signal"

@@ -2066,7 +2066,7 @@ func (x *PurgeQueue) GetCheckedMs() int64 {
 	return 0
 }
 
-// CountLosses asks what a change of a queue would delete. See fsm/loss.go.
+// CountLosses asks what a change of a queue would delete. See fsm/query/loss.go.
 type CountLosses struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Queue         string                 `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
@@ -4831,7 +4831,7 @@ func (x *FoundJobs) GetNext() string {
 	return ""
 }
 
-// SearchJobs reads or counts the jobs of many queues in the order of their numbers. See fsm/search.go.
+// SearchJobs reads or counts the jobs of many queues in the order of their numbers. See fsm/query/search.go.
 type SearchJobs struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Filter        *MessageFilter         `protobuf:"bytes,1,opt,name=filter,proto3" json:"filter,omitempty"`
@@ -6466,7 +6466,7 @@ func (x *PeekResult) GetOutputEnded() bool {
 	return false
 }
 
-// WaitReason says why a job has not been delivered. See fsm/why.go.
+// WaitReason says why a job has not been delivered. See fsm/query/why.go.
 type WaitReason struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Blocker       string                 `protobuf:"bytes,1,opt,name=blocker,proto3" json:"blocker,omitempty"`                 // one of the constants in that file. Empty: only a worker is needed
@@ -6609,7 +6609,7 @@ type PeekedMessage struct {
 	Stop       *Stop     `protobuf:"bytes,30,opt,name=stop,proto3" json:"stop,omitempty"`   // absent: none
 	Restarts   uint32    `protobuf:"varint,31,opt,name=restarts,proto3" json:"restarts,omitempty"`
 	Rollback   *Rollback `protobuf:"bytes,32,opt,name=rollback,proto3" json:"rollback,omitempty"` // absent: it has neither compensations nor a commit
-	// See fsm/version.go.
+	// See fsm/internal/jobstate/rules.go.
 	Version       string `protobuf:"bytes,40,opt,name=version,proto3" json:"version,omitempty"` // empty for the note of a job that has moved
 	Failed        bool   `protobuf:"varint,41,opt,name=failed,proto3" json:"failed,omitempty"`  // MessageReturn.only_failed would take it
 	unknownFields protoimpl.UnknownFields
@@ -7273,7 +7273,7 @@ type LimiterInfo struct {
 	Leased uint64                 `protobuf:"varint,1,opt,name=leased,proto3" json:"leased,omitempty"` // leased jobs of all members
 	Ready  uint64                 `protobuf:"varint,2,opt,name=ready,proto3" json:"ready,omitempty"`   // ready jobs of all members
 	// For the limiter: the limit that is reached. For a member: the limit for which its ready jobs wait.
-	// It is one of the constants in fsm/why.go. Empty: none.
+	// It is one of the constants in fsm/query/why.go. Empty: none.
 	Limit         string `protobuf:"bytes,3,opt,name=limit,proto3" json:"limit,omitempty"`
 	UntilMs       int64  `protobuf:"varint,4,opt,name=until_ms,json=untilMs,proto3" json:"until_ms,omitempty"`                   // when that limit ends; 0: unknown
 	Room          uint64 `protobuf:"varint,5,opt,name=room,proto3" json:"room,omitempty"`                                        // of a member: the most jobs that Demand adds to its leased ones
@@ -7439,7 +7439,7 @@ func (x *LimiterMember) GetWaitingGroups() uint64 {
 	return 0
 }
 
-// HungJobs are the leased jobs of a queue that have made no progress for long. See fsm/trouble.go.
+// HungJobs are the leased jobs of a queue that have made no progress for long. See fsm/query/trouble.go.
 type HungJobs struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Count         uint64                 `protobuf:"varint,1,opt,name=count,proto3" json:"count,omitempty"`
@@ -7500,7 +7500,7 @@ func (x *HungJobs) GetAfterS() uint32 {
 	return 0
 }
 
-// Blocker is the limit for which the workers of a queue wait. See fsm/blocked.go.
+// Blocker is the limit for which the workers of a queue wait. See fsm/room.go.
 type Blocker struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Queue         string                 `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"` // that has no room
@@ -7621,7 +7621,7 @@ func (x *Subscriber) GetTemporary() bool {
 	return false
 }
 
-// QueueNeeds counts what will send to a queue. See fsm/queue_need.go.
+// QueueNeeds counts what will send to a queue. See fsm/internal/queuestate/need.go.
 type QueueNeeds struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Queues        uint32                 `protobuf:"varint,1,opt,name=queues,proto3" json:"queues,omitempty"`
@@ -8314,7 +8314,7 @@ type APIKey struct {
 	ExpiresMs  int64                  `protobuf:"varint,8,opt,name=expires_ms,json=expiresMs,proto3" json:"expires_ms,omitempty"`      // 0: never
 	LastUsedMs int64                  `protobuf:"varint,9,opt,name=last_used_ms,json=lastUsedMs,proto3" json:"last_used_ms,omitempty"` // start of the hour; 0: never
 	// User.name of the user whose rights the key has, and with whom it is deleted. created_by is the same name, and can is
-	// empty. Empty: the key belongs to nobody. See fsm/api_key_owner.go.
+	// empty. Empty: the key belongs to nobody. See fsm/access/api_key_owner.go.
 	Owner string `protobuf:"bytes,10,opt,name=owner,proto3" json:"owner,omitempty"`
 	// The key has no SQS credential. That follows from the hash, which every backup contains, so a key never gets one later.
 	NoSqs         bool   `protobuf:"varint,11,opt,name=no_sqs,json=noSqs,proto3" json:"no_sqs,omitempty"`

@@ -93,7 +93,7 @@ const (
 	IfExists_IGNORE    IfExists = 1
 	IfExists_REPLACE   IfExists = 2
 	IfExists_UPDATE    IfExists = 3
-	IfExists_ONCE      IfExists = 4 // see fsm/if_exists_once.go
+	IfExists_ONCE      IfExists = 4 // see fsm/if_exists.go
 	IfExists_AS_SIGNAL IfExists = 5 // see fsm/if_exists_signal.go
 )
 
@@ -424,7 +424,7 @@ func (x *Subject) GetRules() []uint64 {
 	return nil
 }
 
-// Right allows an action on queues, or on the whole cluster. See fsm/right.go.
+// Right allows an action on queues, or on the whole cluster. See fsm/rights/rights.go.
 type Right struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Verb          Verb                   `protobuf:"varint,1,opt,name=verb,proto3,enum=fastqueue.fsm.Verb" json:"verb,omitempty"`
@@ -610,7 +610,7 @@ type NewMessage struct {
 	IfExists         IfExists               `protobuf:"varint,8,opt,name=if_exists,json=ifExists,proto3,enum=fastqueue.fsm.IfExists" json:"if_exists,omitempty"`
 	NeedsLevel_4     bool                   `protobuf:"varint,9,opt,name=needs_level_4,json=needsLevel4,proto3" json:"needs_level_4,omitempty"`                 // with ONCE and AS_SIGNAL, which are rejected without it
 	Omitted          *OmittedContent        `protobuf:"bytes,10,opt,name=omitted,proto3" json:"omitted,omitempty"`                                              // replaces content in a probe. See fsm/probe.go
-	Continues        string                 `protobuf:"bytes,11,opt,name=continues,proto3" json:"continues,omitempty"`                                          // the queue of the job that a direct send continues. See fsm/quota_continue.go
+	Continues        string                 `protobuf:"bytes,11,opt,name=continues,proto3" json:"continues,omitempty"`                                          // the queue of the job that a direct send continues. See fsm/quota_limit.go
 	OverflowOwnQueue bool                   `protobuf:"varint,12,opt,name=overflow_own_queue,json=overflowOwnQueue,proto3" json:"overflow_own_queue,omitempty"` // in that queue, the message has the room of children
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
@@ -1342,7 +1342,7 @@ type MessageReturn struct {
 	// Only with an ID or a key. See fsm/repair.go.
 	Body          *string `protobuf:"bytes,19,opt,name=body,proto3,oneof" json:"body,omitempty"`                          // replaces that of the job. Absent: it stays
 	Rerun         bool    `protobuf:"varint,20,opt,name=rerun,proto3" json:"rerun,omitempty"`                             // makes a new job of a finished one, and has no other option
-	OnlyFailed    bool    `protobuf:"varint,30,opt,name=only_failed,json=onlyFailed,proto3" json:"only_failed,omitempty"` // rejects a job that is no failure. See fsm/version.go
+	OnlyFailed    bool    `protobuf:"varint,30,opt,name=only_failed,json=onlyFailed,proto3" json:"only_failed,omitempty"` // rejects a job that is no failure. See fsm/internal/jobstate/rules.go
 	Force         bool    `protobuf:"varint,31,opt,name=force,proto3" json:"force,omitempty"`                             // only with an ID or a key: retries a job although that may repeat or undo work
 	Claim         *Claim  `protobuf:"bytes,35,opt,name=claim,proto3" json:"claim,omitempty"`                              // only with the receipt of a delivery, and with no option but delay_s
 	Output        *Output `protobuf:"bytes,40,opt,name=output,proto3" json:"output,omitempty"`                            // only with the receipt of a delivery
@@ -2385,10 +2385,10 @@ type Receipt struct {
 	Delivery uint32                 `protobuf:"varint,3,opt,name=delivery,proto3" json:"delivery,omitempty"` // number of the delivery, which never decreases
 	Key      string                 `protobuf:"bytes,4,opt,name=key,proto3" json:"key,omitempty"`            // NewMessage.key
 	Group    string                 `protobuf:"bytes,5,opt,name=group,proto3" json:"group,omitempty"`        // of the key, if keys belong to groups. Otherwise empty
-	// The receipt also counts after later deliveries, as in SQS. See fsm/earlier_receipt.go.
+	// The receipt also counts after later deliveries, as in SQS. See fsm/message.go.
 	Lenient       bool   `protobuf:"varint,6,opt,name=lenient,proto3" json:"lenient,omitempty"`
 	Ended         bool   `protobuf:"varint,7,opt,name=ended,proto3" json:"ended,omitempty"`    // the key also finds a dead or kept job
-	Version       string `protobuf:"bytes,8,opt,name=version,proto3" json:"version,omitempty"` // with an ID or a key: the job must still have it. See fsm/version.go
+	Version       string `protobuf:"bytes,8,opt,name=version,proto3" json:"version,omitempty"` // with an ID or a key: the job must still have it. See fsm/internal/jobstate/rules.go
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2482,7 +2482,7 @@ func (x *Receipt) GetVersion() string {
 // Error is a rejection. It has no sentence, because results are part of the state hash. httpd writes the sentences.
 type Error struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Code          string                 `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`                          // from fsm/error.go
+	Code          string                 `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`                          // from fsm/errcode/code.go
 	Count         uint64                 `protobuf:"varint,2,opt,name=count,proto3" json:"count,omitempty"`                       // how many there are
 	Limit         uint64                 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`                       // how many are allowed
 	Missing       *Right                 `protobuf:"bytes,4,opt,name=missing,proto3" json:"missing,omitempty"`                    // of the caller, which only lacks this right
@@ -3377,7 +3377,7 @@ type StoredResults struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	BornMs  int64                  `protobuf:"varint,1,opt,name=born_ms,json=bornMs,proto3" json:"born_ms,omitempty"`
 	Results []*StoredResult        `protobuf:"bytes,2,rep,name=results,proto3" json:"results,omitempty"`
-	// 8 bytes for each result, for the index in memory (see fsm/idempotency_index.go). Without them, a record of idempotency keys
+	// 8 bytes for each result, for the index in memory (see fsm/internal/idempotency/key_index.go). Without them, a record of idempotency keys
 	// has one result, and the store has its position.
 	Hashes        []byte `protobuf:"bytes,3,opt,name=hashes,proto3" json:"hashes,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -3936,9 +3936,9 @@ type Queue struct {
 	FullTargets     []uint64           `protobuf:"varint,45,rep,packed,name=full_targets,json=fullTargets,proto3" json:"full_targets,omitempty"`       // IDs of queues, sorted. See fsm/limiter_target.go
 	WaitingReady    uint64             `protobuf:"varint,46,opt,name=waiting_ready,json=waitingReady,proto3" json:"waiting_ready,omitempty"`           // ready messages of the groups with Group.waits
 	ServedMs        int64              `protobuf:"varint,47,opt,name=served_ms,json=servedMs,proto3" json:"served_ms,omitempty"`                       // see unreadFieldsLevel in fsm/level.go
-	SelfRegistered  bool               `protobuf:"varint,48,opt,name=self_registered,json=selfRegistered,proto3" json:"self_registered,omitempty"`     // a self-registered user has created it. See fsm/self_registered.go
-	ProtectedMs     int64              `protobuf:"varint,49,opt,name=protected_ms,json=protectedMs,proto3" json:"protected_ms,omitempty"`              // see fsm/loss.go
-	TurnsLeft       uint64             `protobuf:"varint,50,opt,name=turns_left,json=turnsLeft,proto3" json:"turns_left,omitempty"`                    // how many more turns of groups this member can get. See fsm/limiter_reserve.go
+	SelfRegistered  bool               `protobuf:"varint,48,opt,name=self_registered,json=selfRegistered,proto3" json:"self_registered,omitempty"`     // a self-registered user has created it. See fsm/access/self_registered.go
+	ProtectedMs     int64              `protobuf:"varint,49,opt,name=protected_ms,json=protectedMs,proto3" json:"protected_ms,omitempty"`              // see fsm/query/loss.go
+	TurnsLeft       uint64             `protobuf:"varint,50,opt,name=turns_left,json=turnsLeft,proto3" json:"turns_left,omitempty"`                    // how many more turns of groups this member can get. See fsm/limiter.go
 	ClaimedGroup    uint64             `protobuf:"varint,51,opt,name=claimed_group,json=claimedGroup,proto3" json:"claimed_group,omitempty"`           // the hash of the group that is reserved even for a busy worker; 0: none
 	FullTargetWatch *FullTargetWatch   `protobuf:"bytes,52,opt,name=full_target_watch,json=fullTargetWatch,proto3" json:"full_target_watch,omitempty"` // absent: no look since the latest write to a full target
 	PlainPause      *JobPause          `protobuf:"bytes,60,opt,name=plain_pause,json=plainPause,proto3" json:"plain_pause,omitempty"`                  // of the messages without a group. Absent: none
@@ -4441,7 +4441,7 @@ func (x *CustomerSchedules) GetFirstId() string {
 	return ""
 }
 
-// Unindexed has the numbers of the jobs that the index of the labels lacks. See fsm/label_index.go.
+// Unindexed has the numbers of the jobs that the index of the labels lacks. See fsm/label.go.
 type Unindexed struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	First         uint64                 `protobuf:"varint,1,opt,name=first,proto3" json:"first,omitempty"`
@@ -4616,7 +4616,7 @@ func (x *Limiter) GetReady() uint64 {
 	return 0
 }
 
-// Ticket is the place of a member in a line of its limiter. See fsm/limiter_line.go.
+// Ticket is the place of a member in a line of its limiter. See fsm/internal/queuestate/limiter_line.go.
 type Ticket struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Member        uint64                 `protobuf:"varint,1,opt,name=member,proto3" json:"member,omitempty"`                  // the ID of the queue

@@ -94,7 +94,7 @@ func (StepKind) EnumDescriptor() ([]byte, []int) {
 	return file_fsm_fsmpb_step_proto_rawDescGZIP(), []int{0}
 }
 
-// See fsm/step_saga.go.
+// See fsm/internal/jobstate/step_saga.go.
 type RollbackState int32
 
 const (
@@ -179,7 +179,7 @@ type Step struct {
 	Ends       StepKind `protobuf:"varint,23,opt,name=ends,proto3,enum=fastqueue.fsm.StepKind" json:"ends,omitempty"`  // of a stop: SLEEP, SIGNAL, CALL or RESTART
 	VoidIn     []string `protobuf:"bytes,24,rep,name=void_in,json=voidIn,proto3" json:"void_in,omitempty"`             // sources on which its author had no permission. See fsm/source_right.go
 	Sender     *uint64  `protobuf:"varint,25,opt,name=sender,proto3,oneof" json:"sender,omitempty"`                    // of a signal that was a send: as in Message
-	Shared     bool     `protobuf:"varint,26,opt,name=shared,proto3" json:"shared,omitempty"`                          // of a signal. See fsm/step_signal_shared.go
+	Shared     bool     `protobuf:"varint,26,opt,name=shared,proto3" json:"shared,omitempty"`                          // of a signal. See fsm/step_signal.go
 	OtherNames []string `protobuf:"bytes,27,rep,name=other_names,json=otherNames,proto3" json:"other_names,omitempty"` // of a timeout or a stop: as in Waiting
 	Job        []byte   `protobuf:"bytes,28,opt,name=job,proto3" json:"job,omitempty"`                                 // of a compensation: a NewMessage without its body
 	NoEffect   bool     `protobuf:"varint,29,opt,name=no_effect,json=noEffect,proto3" json:"no_effect,omitempty"`      // in a command: no try of this failed step had an effect. Of a child of a commit: it was never delivered

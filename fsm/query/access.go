@@ -38,7 +38,7 @@ func (v *View) caller(p *fsmpb.Principal) (access.Caller, *fsmpb.Error) {
 	return access.UserCaller(u), nil
 }
 
-// queueFor does the same as state.queueFor for queries.
+// queueFor returns the record of a queue on which the caller has a right, as the writer does for commands.
 func (v *View) queueFor(c *access.Caller, verb fsmpb.Verb, name string) (*fsmpb.Queue, *fsmpb.Error) {
 	if err := c.Lacks(verb, name); err != nil {
 		return nil, err

@@ -88,7 +88,7 @@ func (v *View) named(by *access.Caller, q *fsmpb.Queue, c *fsmpb.PeekMessages) (
 	return v.keyed(by, q, text, v.takenKey(q, text), c.Ended)
 }
 
-// keyed finds the job of a key whose record is k. It follows the same order as state.namedByKey.
+// keyed finds the job of a key whose record is k. It follows the same order as the writer's namedByKey.
 func (v *View) keyed(by *access.Caller, q *fsmpb.Queue, text string, k jobstate.TakenKey, ended bool) (*fsmpb.PeekedMessage, *fsmpb.Error) {
 	notFound := errcode.Reject(errcode.KeyNotTaken)
 	if k.Number != 0 && !k.Expired(v.now()) {

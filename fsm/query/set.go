@@ -50,7 +50,7 @@ func (v *View) listSets(by *access.Caller, c *fsmpb.ListSets) *fsmpb.QueryResult
 	return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_Sets{Sets: out}}
 }
 
-// setOfFilter is state.setOfFilter for a query.
+// setOfFilter is the writer's setOfFilter for a query.
 func (v *View) setOfFilter(f *fsmpb.MessageFilter) uint64 {
 	if f.GetSet() == "" {
 		return 0

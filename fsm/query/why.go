@@ -13,7 +13,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
-// Why does a job wait? The function blocker asks what lease, room and nextTurn ask, but about one job
+// Why does a job wait? The function blocker asks what a receive asks (fsm/order.go), but about one job
 // and from a view. A new rule for deliveries needs a case there, and the model test notices if it has none.
 
 // why explains a job of q that is ready or delayed. The view is frozen.

@@ -17,7 +17,7 @@ import (
 //	backup           download a backup
 //	admin            everything; only users can have it
 //
-// A pattern is the name of a queue, or the start of names followed by *. self_registered.go has a third kind.
+// A pattern is the name of a queue, or the start of names followed by *. fsm/access/self_registered.go has a third kind.
 
 // AnyQueue is the pattern that all names match.
 const AnyQueue = "*"

@@ -26,10 +26,10 @@ func TestSettingsAgreeWithSharedLimits(t *testing.T) {
 		"delete_when_idle":     {least: fsm.MinIdle.Seconds()},
 	} {
 		if got := named(name).Least; got != int64(want.least) {
-			t.Errorf("%s: least is %d, but fsm/limits.go has %.0f", name, got, want.least)
+			t.Errorf("%s: least is %d, but fsm/limits/limits.go has %.0f", name, got, want.least)
 		}
 		if got := named(name).Max; want.max > 0 && got != int64(want.max) {
-			t.Errorf("%s: max is %d, but fsm/limits.go has %.0f", name, got, want.max)
+			t.Errorf("%s: max is %d, but fsm/limits/limits.go has %.0f", name, got, want.max)
 		}
 	}
 }

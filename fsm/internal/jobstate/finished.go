@@ -33,8 +33,8 @@ type FinishedJob struct {
 	Number       uint64
 	ended, Until int64
 	Flags        FinishedFlags
-	Once         bool   // see if_exists_once.go
-	Bytes        uint32 // see bytes.go; 0: they must be read
+	Once         bool   // see fsm/if_exists.go
+	Bytes        uint32 // see fsm/bytes.go; 0: they must be read
 }
 
 var bothLines = [...]fsmpb.MessageState{FinishedLine, EarlyLine}

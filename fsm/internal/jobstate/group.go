@@ -19,7 +19,7 @@ type Group struct {
 
 	Stored  bool // the store has a record
 	Dirty   bool // the record must be written at the end of the batch
-	Changed bool // its place in the order may be wrong (see order.go)
+	Changed bool // its place in the order may be wrong (see fsm/order.go)
 
 	Turn    store.Turn // its place in the order
 	Listed  bool       // it has a place, because it can deliver

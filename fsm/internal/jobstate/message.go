@@ -13,7 +13,7 @@ const (
 	Leased  = fsmpb.MessageState_LEASED
 	Dead    = fsmpb.MessageState_DEAD
 
-	// See finished.go.
+	// See fsm/finished.go.
 	Done      = fsmpb.MessageState_DONE
 	Cancelled = fsmpb.MessageState_CANCELLED
 	Expired   = fsmpb.MessageState_EXPIRED
@@ -42,14 +42,14 @@ type Message struct {
 
 	Stored bool // the store has a record of the state: the message was received or delayed once, or NeedsRecord
 	Failed bool // the store has failures of the message
-	Kept   bool // it has no retention, because an operator has returned it, it is a compensation, or see if_exists_signal.go
+	Kept   bool // it has no retention, because an operator has returned it, it is a compensation, or see fsm/if_exists_signal.go
 
-	Unconfirmed bool // it was pushed, and its worker has not renewed the lease (see pushed.go)
-	Counted     bool // its latest worker counts the tries of steps (see step_try.go)
+	Unconfirmed bool // it was pushed, and its worker has not renewed the lease (see fsm/pushed.go)
+	Counted     bool // its latest worker counts the tries of steps (see fsm/step_try.go)
 
 	Extras
 
-	ListedSteps uint32 // the StepWeight that its queue counts (see bytes.go). It is not stored
+	ListedSteps uint32 // the StepWeight that its queue counts (see fsm/bytes.go). It is not stored
 
 	DiesTechnically bool // see change.technical. It is not stored
 
@@ -65,14 +65,14 @@ type Extras struct {
 	Flags  FinishedFlags
 
 	// The job that has taken over its work, or 0. That is the rerun of a finished job without a key,
-	// or the rival of a job that has died (key_retry.go).
+	// or the rival of a job that has died (fsm/key_retry.go).
 	RerunAs uint64
 
-	GuestOf string // IDs of further sets, with 8 bytes each (see set_guest.go)
+	GuestOf string // IDs of further sets, with 8 bytes each (see fsm/set_member.go)
 
-	Borrowed bool // only a share or a stall has let it pass its quota (see quota_share.go)
+	Borrowed bool // only a share or a stall has let it pass its quota (see fsm/quota_share.go)
 
-	ReadyMS int64 // from when its age counts (see oldest_message.go); 0: from its send
+	ReadyMS int64 // from when its age counts (see fsm/query/oldest_message.go); 0: from its send
 
 	Live liveOutput
 

@@ -92,7 +92,7 @@ func (m *Message) HasLostLease(failures []*fsmpb.Failure) bool {
 	return slices.ContainsFunc(failures, func(f *fsmpb.Failure) bool { return f.Error == LeaseExpired && f.Delivery >= m.ProgressIn })
 }
 
-// EndOfIsolation is isolatedUntil for a job with these earlier failures and tries.
+// EndOfIsolation returns until when a job with these earlier failures and tries runs alone, or 0.
 func (m *Message) EndOfIsolation(failures []*fsmpb.Failure, tries func() []*fsmpb.Try) int64 {
 	n := len(failures)
 	if m.Attempts <= 1 || n == 0 || failures[n-1].Error != LeaseExpired {

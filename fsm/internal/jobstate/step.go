@@ -13,29 +13,29 @@ import (
 type Workflow struct {
 	Began bool // it has saved a step or has waited, so it never expires
 	Child childState
-	// CleanedUp is set for a child whose latest delivery was in a dead-letter queue (see step_call_again.go).
+	// CleanedUp is set for a child whose latest delivery was in a dead-letter queue (see fsm/step_call_again.go).
 	// It is also set for other jobs that have begun.
 	CleanedUp bool
 
-	Resumes bool // its wait has ended, so no rate applies (see workflow.go). Never changes while it is ready
+	Resumes bool // its wait has ended, so no rate applies (see fsm/workflow.go). Never changes while it is ready
 	Overdue bool // its retention has ended during its lease
 	Handled bool // it has saved or tried a step, or has waited, in this dead-letter queue
 	Binds   bool // see unreadFieldsLevel
 
-	Shielded bool // it works for a saga (see interruption.go)
+	Shielded bool // it works for a saga (see fsm/interruption.go)
 
-	Edited     bool // its body has changed since it saved an entry (see repair.go)
+	Edited     bool // its body has changed since it saved an entry (see fsm/repair.go)
 	KeepsInput bool // none of its restarts has changed its body or dropped a send
 
 	Postponed  uint8  // how often in a row its children had no room
-	Links      uint16 // to its children (see step_link.go)
-	TriesBytes uint32 // weight of its record of tries; 0: there is none (see step_try.go)
+	Links      uint16 // to its children (see fsm/step_link.go)
+	TriesBytes uint32 // weight of its record of tries; 0: there is none (see fsm/step_try.go)
 
 	Entries uint16 // with the signals
 	Signals uint16
 	Seen    uint16 // signals that its latest delivery had
-	Buckets uint16 // one bit for each record with names (see step.go)
-	Cause   uint16 // position of the entry of which it has died, plus 1; 0: none (see step_retry.go)
+	Buckets uint16 // one bit for each record with names (see fsm/step.go)
+	Cause   uint16 // position of the entry of which it has died, plus 1; 0: none (see fsm/step_retry.go)
 
 	StepBytes, SignalBytes uint32
 	ProgressIn             uint32 // the delivery in which it last saved a step or began a wait
@@ -48,18 +48,18 @@ type Workflow struct {
 // cleanUp is the part of a workflow that decides what its end leaves behind.
 type cleanUp struct {
 	Saga
-	ReadSignals uint16 // its oldest signals, among which it has read all sends (see if_exists_unread.go)
+	ReadSignals uint16 // its oldest signals, among which it has read all sends (see fsm/if_exists_signal.go)
 	AbandonedIn string // see unreadFieldsLevel
 }
 
 // Control is the part of a workflow for restarts, keys and dead letters.
 type Control struct {
 	Restarts uint32
-	Shared   uint16 // its signals that an older job can take (see step_signal_shared.go)
-	HasSends bool   // some of its signals were sends (see if_exists_signal.go)
+	Shared   uint16 // its signals that an older job can take (see fsm/step_signal.go)
+	HasSends bool   // some of its signals were sends (see fsm/if_exists_signal.go)
 	Once     bool   // it was sent with IfExists_ONCE
 
-	// See source_right.go.
+	// See fsm/source_right.go.
 	FirstSource string // where it has died before it died in a dead-letter queue
 	VoidIn      string // Step.void_in for its latest worker, joined by NameSeparator
 }

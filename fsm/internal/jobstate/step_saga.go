@@ -11,10 +11,10 @@ import (
 // Saga says whether the steps of a job can still be undone. A compensation is an ordinary job that
 // is held back as an entry of its sender, so a rollback needs no worker and replays nothing.
 //
-//	         hold           BeginCommit              commit
+//	         Hold           BeginCommit              Commit
 //	noSaga --------> held ---------------> committing ------> committed
 //	                  |  <---------------
-//	         rollBack |     AbortCommit
+//	         RollBack |     AbortCommit
 //	                  v
 //	              rolledBack
 //

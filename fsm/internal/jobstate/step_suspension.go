@@ -22,9 +22,9 @@ import (
 //
 // Its stop:
 //
-//	         RequestStop                 DeliverStop                 nextTurn
+//	         RequestStop                 DeliverStop                 NextTurn
 //	NoStop --------------> stopPending --------------> StopRecorded ----------> NoStop
-//	  ^                      |     | nextTurn             ^
+//	  ^                      |     | NextTurn             ^
 //	  +---- WithdrawStop ----+     +--> StopCarried ------+
 type Suspension struct {
 	WaitsOn    WaitKind
@@ -41,7 +41,7 @@ type Suspension struct {
 
 	Stop     stopState
 	MustEnd  bool   // its parent has given it up, so it gets no retry
-	Held     uint16 // its newest signals, which no run may see yet (see step_stop_order.go)
+	Held     uint16 // its newest signals, which no run may see yet (see fsm/step_stop.go)
 	Late     uint16 // those of them that came after its stop
 	StopText string // the reason of its stop, NameSeparator, and who has stopped it
 }

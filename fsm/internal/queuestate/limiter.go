@@ -12,7 +12,7 @@ import (
 // FreeRoom is how many more jobs a limiter allows, in all or of one group.
 type FreeRoom struct {
 	Jobs    uint64
-	Limit   string // if jobs is 0: which limit is reached, as a name from why.go
+	Limit   string // if jobs is 0: which limit is reached, as a name from fsm/query/why.go
 	UntilMS int64  // when that limit ends; 0: unknown
 }
 

@@ -206,7 +206,7 @@ func (v *verifier) storedUnder(owner string, key, want []byte) {
 	}
 }
 
-// hasID checks an ID of txn.Txn.NewID.
+// hasID checks an ID of Txn.NewID.
 func (v *verifier) hasID(owner string, id uint64) {
 	if id >= v.s.NextID || v.ids[id] {
 		v.report("%s has the ID %d, which is not reserved for it", owner, id)
