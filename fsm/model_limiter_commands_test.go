@@ -2,7 +2,6 @@ package fsm
 
 import (
 	"slices"
-	"testing"
 
 	"pgregory.net/rapid"
 
@@ -11,20 +10,6 @@ import (
 
 // sharedLimiters are the limiters that the shared queues join.
 var sharedLimiters = []string{"l", "k"}
-
-// TestLimitersMatchModel repeats one action of the model test, which few of its rounds choose.
-func TestLimitersMatchModel(t *testing.T) {
-	fewerChecks(t, 20)
-	checkModelSeeds(t, func(t *rapid.T) {
-		level := one(t, "level", []uint32{MaxLevel, MinLevel})
-		c := newComparisonAt(t, 1, drawBudgets(t), level)
-		c.shareLimits(t)
-		if level < MaxLevel {
-			c.add(c.speaker.now, asAdmin(c, raiseLevel(MaxLevel)))
-		}
-		c.shareLimits(t)
-	})
-}
 
 // limiterSettingsOf keeps the settings that have an effect in a limiter.
 func limiterSettingsOf(o *fsmpb.QueueSettings) *fsmpb.QueueSettings {

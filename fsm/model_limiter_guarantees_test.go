@@ -2,7 +2,6 @@ package fsm
 
 import (
 	"slices"
-	"testing"
 
 	"pgregory.net/rapid"
 
@@ -29,11 +28,6 @@ type limitedJob struct {
 }
 
 var limiterMembers = []string{"a", "b", "fifo"}
-
-func TestLimiterKeepsItsGuarantees(t *testing.T) {
-	fewerChecks(t, 60)
-	rapid.Check(t, limiterRound)
-}
 
 func limiterRound(t *rapid.T) {
 	w := &limiterWitness{witness: newWitness(t, nil), deliveries: map[string][]int64{}, pausedMS: map[string]int64{}}

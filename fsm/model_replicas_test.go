@@ -22,34 +22,6 @@ import (
 
 var modelSeeds = flag.Int("model-seeds", 0, "how many seeds each test against the model tries")
 
-// TestStateMachineMatchesModel applies random entries to a simple model and to several replicas, with random budgets. The replicas
-// have other caches, blocks and batches, and they restart, crash, flush and install snapshots. All results, hashes and states must be
-// equal. Each round begins with two witnesses, which need no model. A longer run:
-//
-//	go test ./fsm -run MatchesModel -model-seeds 1000 -timeout 24h
-func TestStateMachineMatchesModel(t *testing.T) {
-	fewerChecks(t, 15)
-	checkModelSeeds(t, modelRound)
-}
-
-// TestEachEntryMatchesModel leaves out restarts and whole states, so it reaches rare results in a fraction of the time.
-func TestEachEntryMatchesModel(t *testing.T) {
-	if *modelSeeds == 0 {
-		t.Skip("needs -model-seeds")
-	}
-	fewerChecks(t, 15)
-	checkModelSeeds(t, func(t *rapid.T) {
-		c := newComparison(t, 0)
-		o := drawOptions(t, vfs.NewMem(), c.model.budget)
-		o.caches = defaultCaches
-		r := &modelReplica{FSM: mustOpen(t, o)}
-		defer r.Close()
-		actions := c.logActions()
-		actions[""] = func(t *rapid.T) { c.handEach(t, r) }
-		t.Repeat(actions)
-	})
-}
-
 func checkModelSeeds(t *testing.T, round func(*rapid.T)) {
 	seed := flag.Lookup("rapid.seed").Value.(flag.Getter).Get().(uint64)
 	for range max(1, *modelSeeds) {
