@@ -18,6 +18,7 @@ func (s *state) queueFor(c *access.Caller, verb fsmpb.Verb, name string) (*queue
 	return nil, errcode.Reject(errcode.QueueNotFound)
 }
 
+// IsClosed implements access.QueueOrigins.
 func (s *state) IsClosed(name string) bool {
 	q := s.queues[name]
 	return q != nil && !q.Rec.SelfRegistered

@@ -40,11 +40,11 @@ func NewReader(from Sources) *Reader {
 
 // CloseReader waits for the open views of a reader, and then flushes and closes its store. Later views are empty.
 // It is no method, because only the owner of the store may call it.
-func CloseReader(f *Reader) error {
-	f.views.Lock()
-	defer f.views.Unlock()
-	f.closed = true
-	return f.store.Close()
+func CloseReader(rd *Reader) error {
+	rd.views.Lock()
+	defer rd.views.Unlock()
+	rd.closed = true
+	return rd.store.Close()
 }
 
 // Keys returns the secrets that all members share, or nil before the first command was applied.
@@ -58,7 +58,7 @@ func (rd *Reader) Applied() uint64 { return rd.published.Applied.Load() }
 func (rd *Reader) Now() int64 { return rd.published.Now.Load() }
 
 // NextDue returns the time in milliseconds at which the next lease, delay or other timer expires.
-// The leader then proposes a tick. If the time is not after Now, advance has more timers to handle.
+// The leader then proposes a tick. If the time is not after Now, the next entry has more timers to handle.
 func (rd *Reader) NextDue() int64 { return rd.published.NextDue.Load() }
 
 // ReadyMessages returns how many messages of a queue can be received after the last batch. It returns

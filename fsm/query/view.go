@@ -82,7 +82,7 @@ func (v *View) Get(key []byte) ([]byte, bool) {
 	return v.frozen.Get(key)
 }
 
-// look is get for a value that is needed only until the next read.
+// look is Get for a value that is needed only until the next read.
 func (v *View) look(key []byte) ([]byte, bool) {
 	if v.closed || v.frozen == nil {
 		return v.Get(key)
@@ -90,14 +90,15 @@ func (v *View) look(key []byte) ([]byte, bool) {
 	return v.frozen.Look(key)
 }
 
-// Scan freezes the view, because iterators of Pebble do not see the write buffer.
+// Scan calls f for the records from lower to below upper, until f returns false. It freezes the view,
+// because iterators of Pebble do not see the write buffer.
 func (v *View) Scan(lower, upper []byte, f func(key, value []byte) bool) {
 	if v.freeze(); !v.closed {
 		v.frozen.Scan(lower, upper, f)
 	}
 }
 
-// scanFew is scan for short ranges. It does not freeze the view.
+// scanFew is Scan for short ranges. It does not freeze the view.
 func (v *View) scanFew(lower, upper []byte, f func(key, value []byte) bool) {
 	if v.frozen == nil && !v.closed {
 		v.reader.store.Scan(lower, upper, f)

@@ -23,7 +23,7 @@ func (m *Message) FinishedBytes(resultBytes int) int64 {
 // BytesOfNew returns what a new job with this content counts for quotas.
 func BytesOfNew(content []byte) int64 { return limits.JobOverhead + int64(len(content)) }
 
-// ReadFinishedBytes is finishedBytes for a stored job.
+// ReadFinishedBytes is Message.FinishedBytes for a stored job.
 func ReadFinishedBytes(r txn.Scanner, queue uint64, m *Message) int64 {
 	if m.Flags&LargeResult == 0 {
 		return m.FinishedBytes(len(m.Output))
@@ -51,7 +51,7 @@ const (
 	tryOverhead        = 48 // like StepOverhead
 )
 
-// One log entry rewrites at most MaxRewrittenBytes of the records above SmallTriesBytes. Nodes
+// One log entry rewrites at most MaxRewrittenBytes of the records of tries above SmallTriesBytes. Nodes
 // repeat the other operations of a stream, as they do with moves.
 const (
 	SmallTriesBytes   = 8 << 10

@@ -103,5 +103,5 @@ func (m *Message) StopByFailure(r *fsmpb.MessageReturn) {
 // CannotFinish reports whether the worker of a job must neither acknowledge nor restart it.
 func (w *Workflow) CannotFinish() bool { return w.IsUnsettled() || w.MustRollBack() }
 
-// AwaitsDecision reports whether storeDead has stored a job. No other one is dead before its first delivery.
+// AwaitsDecision reports whether a job was stored as dead, for an operator to decide. No other one is dead before its first delivery.
 func (m *Message) AwaitsDecision() bool { return m.State == Dead && m.Deliveries == 0 }

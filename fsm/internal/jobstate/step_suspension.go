@@ -23,7 +23,7 @@ import (
 // Its stop:
 //
 //	         RequestStop                 DeliverStop                 NextTurn
-//	NoStop --------------> stopPending --------------> StopRecorded ----------> NoStop
+//	NoStop --------------> StopPending --------------> StopRecorded ----------> NoStop
 //	  ^                      |     | NextTurn             ^
 //	  +---- WithdrawStop ----+     +--> StopCarried ------+
 type Suspension struct {
@@ -61,7 +61,7 @@ type stopState uint8
 
 const (
 	NoStop stopState = iota
-	stopPending
+	StopPending
 	StopCarried // pending, and it has outlasted a restart
 	StopRecorded
 )
@@ -116,7 +116,7 @@ func (u *Suspension) ShiftDeadline(convert func(ms int64) int64) {
 // RequestStop stops a job, unless it has a stop already.
 func (u *Suspension) RequestStop(text string) {
 	if u.Stop == NoStop {
-		u.Stop, u.StopText = stopPending, text
+		u.Stop, u.StopText = StopPending, text
 	}
 }
 
@@ -153,7 +153,7 @@ func (u *Suspension) ReleaseSignals() { u.Held, u.Late = 0, 0 }
 
 // NextTurn returns what outlasts a restart.
 func (u *Suspension) NextTurn() Suspension {
-	if u.Stop == stopPending {
+	if u.Stop == StopPending {
 		return Suspension{MustEnd: u.MustEnd, Stop: StopCarried, StopText: u.StopText}
 	}
 	return Suspension{MustEnd: u.MustEnd}
@@ -202,7 +202,7 @@ func StopText(reason, by string) string { return reason + NameSeparator + by }
 // HasPendingStop is false for a dead letter, because a stop is meant for the job's own handler.
 // During a commit, a stop waits for the outcome.
 func (m *Message) HasPendingStop() bool {
-	return (m.Stop == stopPending || m.Stop == StopCarried) && m.Source == "" && m.Phase != SagaCommitting
+	return (m.Stop == StopPending || m.Stop == StopCarried) && m.Source == "" && m.Phase != SagaCommitting
 }
 
 // TakesStop reports whether a stop ends the present wait of a job.

@@ -9,7 +9,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
-// GroupLabel stands for the group of a job. inheritGroup passes that on, and groupOfNew through a topic.
+// GroupLabel stands for the group of a job. Children, follow-up jobs and the copies of a topic inherit that.
 const GroupLabel = "group"
 
 // LabelIn returns the attribute that a label names, or nil.

@@ -94,7 +94,8 @@ func (q *Record) IsLastAttempt(m *jobstate.Message) bool {
 	return limit > 0 && m.Attempts >= limit
 }
 
-// IsInterruptible reports whether these rules apply to a job of q. Sagas and dead letters have their own rules for stops.
+// IsInterruptible reports whether a stop or a replacement interrupts a job (see fsm/interruption.go).
+// Sagas and dead letters have their own rules for stops.
 func (q *Record) IsInterruptible(m *jobstate.Message) bool {
 	return q.Rec.Settings.GetInterruptible() != 0 && !m.IsSaga() && m.Source == "" && !m.Shielded
 }

@@ -82,7 +82,8 @@ func (t *Quota) Info() *fsmpb.QuotaInfo {
 	}
 }
 
-// ForSteps is the last of these factors. A save cannot be rejected, because the step has run.
+// ForSteps is the highest fill factor of a quota (see fsm/quota_limit.go).
+// A save cannot be rejected, because the step has run.
 const ForSteps FillFactor = 3
 
 // IsAt reports whether the open jobs of a quota, which can be nil, have reached a limit.

@@ -20,7 +20,8 @@ import (
 // A schedule sends a message at planned times. Entries contain these times, because the state machine knows neither cron nor time
 // zones: the node that receives a request computes the first one, and the leader the following ones.
 
-// Table is the working copy of the schedules. Only Raft's FSM goroutine uses it.
+// Table is the working copy of the schedules. Only Raft's FSM goroutine uses it. Its commands take
+// the caller as a value, because a pointer would escape through Queues, and every command would allocate.
 type Table struct {
 	*txn.Txn
 	accounts *access.Accounts
@@ -52,9 +53,9 @@ func NewTable(t *txn.Txn, accounts *access.Accounts, needs *queuestate.Needs, qu
 }
 
 // ApplyCreate stores a schedule with its first planned time.
-func (t *Table) ApplyCreate(by *access.Caller, c *fsmpb.CreateSchedule) *fsmpb.Result {
+func (t *Table) ApplyCreate(by access.Caller, c *fsmpb.CreateSchedule) *fsmpb.Result {
 	r := cmp.Or(proto.CloneOf(c.Schedule), &fsmpb.Schedule{})
-	if err := t.queues.LacksScheduled(by, r.Queue); err != nil {
+	if err := t.queues.LacksScheduled(&by, r.Queue); err != nil {
 		return &fsmpb.Result{Error: err}
 	}
 	if _, exists := t.scheduleIndex(r.Name); exists {
@@ -67,7 +68,7 @@ func (t *Table) ApplyCreate(by *access.Caller, c *fsmpb.CreateSchedule) *fsmpb.R
 	if len(t.List) >= limit {
 		return errcode.RejectedAtLimit(errcode.TooManySchedules, len(t.List), limit)
 	}
-	if err := cmp.Or(t.queues.RejectsObject(by, r.Queue), t.queues.InvalidScheduled(r)); err != nil {
+	if err := cmp.Or(t.queues.RejectsObject(&by, r.Queue), t.queues.InvalidScheduled(r)); err != nil {
 		return &fsmpb.Result{Error: err}
 	}
 	r.CreatedMs, r.CreatedBy, r.SelfRegistered = t.Now, by.Name, !t.queues.IsClosed(r.Queue)
@@ -75,11 +76,11 @@ func (t *Table) ApplyCreate(by *access.Caller, c *fsmpb.CreateSchedule) *fsmpb.R
 }
 
 // ApplyUpdate replaces what the caller may change. A new plan counts from now on, and so does the old one after a pause.
-func (t *Table) ApplyUpdate(by *access.Caller, c *fsmpb.UpdateSchedule) *fsmpb.Result {
+func (t *Table) ApplyUpdate(by access.Caller, c *fsmpb.UpdateSchedule) *fsmpb.Result {
 	next := cmp.Or(c.Schedule, &fsmpb.Schedule{})
-	r, err := t.scheduleFor(by, next.Name)
+	r, err := t.scheduleFor(&by, next.Name)
 	if err == nil {
-		err = t.queues.LacksScheduled(by, next.Queue)
+		err = t.queues.LacksScheduled(&by, next.Queue)
 	}
 	if err != nil {
 		return &fsmpb.Result{Error: err}
@@ -90,7 +91,7 @@ func (t *Table) ApplyUpdate(by *access.Caller, c *fsmpb.UpdateSchedule) *fsmpb.R
 	if err := t.queues.InvalidScheduled(next); err != nil {
 		return &fsmpb.Result{Error: err}
 	}
-	if err := t.queues.RejectsObject(by, next.Queue); err != nil && t.needs.Quotas.Of(next.Queue) != t.needs.Quotas.Of(r.Queue) {
+	if err := t.queues.RejectsObject(&by, next.Queue); err != nil && t.needs.Quotas.Of(next.Queue) != t.needs.Quotas.Of(r.Queue) {
 		return &fsmpb.Result{Error: err}
 	}
 	if r.Paused || r.Cron != next.Cron || r.TimeZone != next.TimeZone {
@@ -103,8 +104,8 @@ func (t *Table) ApplyUpdate(by *access.Caller, c *fsmpb.UpdateSchedule) *fsmpb.R
 }
 
 // ApplyDelete deletes a schedule.
-func (t *Table) ApplyDelete(by *access.Caller, c *fsmpb.DeleteSchedule) *fsmpb.Result {
-	if _, err := t.scheduleFor(by, c.Name); err != nil {
+func (t *Table) ApplyDelete(by access.Caller, c *fsmpb.DeleteSchedule) *fsmpb.Result {
+	if _, err := t.scheduleFor(&by, c.Name); err != nil {
 		return &fsmpb.Result{Error: err}
 	}
 	i, _ := t.scheduleIndex(c.Name)
@@ -133,7 +134,7 @@ func (t *Table) ApplyFire(p *fsmpb.Principal, c *fsmpb.FireSchedule) *fsmpb.Resu
 	return result
 }
 
-// RecordRun notes the result of sendPlanned in a schedule, and gives it its next time.
+// RecordRun notes the result of a planned send in a schedule, and gives it its next time.
 func (t *Table) RecordRun(r *fsmpb.Schedule, result *fsmpb.Result, plannedMS, nextMS int64) {
 	r.LastMs, r.NextMs = plannedMS, nextMS
 	r.Error, r.DuplicateOf = result.Error.GetCode(), t.duplicateOf(result)

@@ -34,7 +34,7 @@ func (t *Txn) Encode(m proto.Message) []byte {
 	return b
 }
 
-// EncodeMessage does the same as encode. It saves an allocation for each message, because m does
+// EncodeMessage does the same as Encode. It saves an allocation for each message, because m does
 // not become an interface.
 func (t *Txn) EncodeMessage(m *fsmpb.Message) []byte {
 	b, err := m.MarshalVT()
@@ -44,7 +44,7 @@ func (t *Txn) EncodeMessage(m *fsmpb.Message) []byte {
 	return b
 }
 
-// Decode reads a record that this package wrote.
+// Decode reads a record that the state machine wrote.
 func (t *Txn) Decode(key, value []byte, m proto.Message) {
 	if err := codec.Decode(value, m); err != nil {
 		t.Corrupt(fmt.Errorf("record under %q: %w", string(key), err)) // a copy, as in Batch.read
@@ -60,7 +60,7 @@ func (t *Txn) StoredRecord(key []byte) []byte {
 	return v
 }
 
-// Scanner is a source for load.
+// Scanner reads the store while the state is loaded.
 type Scanner interface {
 	Get(key []byte) ([]byte, bool)
 	Scan(lower, upper []byte, f func(key, value []byte) bool)
