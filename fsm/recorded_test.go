@@ -79,6 +79,9 @@ func replayRecorded(t *testing.T, recordedLog string) {
 	}
 	for _, f := range applied {
 		checkState(t, f)
+		if err := f.Close(); err != nil {
+			t.Error(err)
+		}
 	}
 }
 

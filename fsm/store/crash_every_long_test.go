@@ -1,3 +1,5 @@
+//go:build long
+
 package store
 
 import (
@@ -80,9 +82,6 @@ func (p *powerCuts) may(index uint64, contents map[string]string) {
 
 // The test cuts the power before every call while the store takes, sends and installs snapshots.
 func TestCrashAtAnyCallKeepsExactPrefix(t *testing.T) {
-	if testing.Short() {
-		t.Skip("tries very many cases")
-	}
 	t.Parallel()
 	from := openStore(t, vfs.NewMem())
 	from.apply(1_020, "new", "state")

@@ -1,3 +1,5 @@
+//go:build long
+
 package store
 
 import (
@@ -10,9 +12,6 @@ import (
 
 // Kept jobs replace each other in one or several queues. Compactions are rare, but must keep up with the deletions.
 func TestSizeStaysLevelThroughTurnovers(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it writes 300 MB")
-	}
 	t.Run("one queue", func(t *testing.T) { turnOver(t, 1) })
 	t.Run("several", func(t *testing.T) { turnOver(t, 20) })
 }
