@@ -13,7 +13,6 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/internal/codec"
 	"github.com/fastqueue/fastqueue/fsm/internal/queuestate"
 	"github.com/fastqueue/fastqueue/fsm/limits"
-	"github.com/fastqueue/fastqueue/fsm/query"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
@@ -40,7 +39,7 @@ func hasLostMessage(t *fsmpb.Set) bool { return hasExpired(t) && t.HasMessage &&
 func (s *state) endSets() {
 	for _, t := range s.sets.complete {
 		switch {
-		case s.sets.byID[t.rec.Id] != t || !query.IsComplete(t.rec):
+		case s.sets.byID[t.rec.Id] != t || !queuestate.SetIsComplete(t.rec):
 		case s.sets.sent < s.budget.setsPerEntry:
 			s.sets.sent++
 			s.tryToEnd(t)
@@ -54,7 +53,7 @@ func (s *state) endSets() {
 
 // tryToEnd sends the message of a set that is complete. If the queue rejects it, a timer tries again.
 func (s *state) tryToEnd(t *set) {
-	if !query.IsComplete(t.rec) {
+	if !queuestate.SetIsComplete(t.rec) {
 		return
 	}
 	if t.rec.QuietMs > s.Now {

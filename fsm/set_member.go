@@ -10,7 +10,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
-	"github.com/fastqueue/fastqueue/fsm/query"
+	"github.com/fastqueue/fastqueue/fsm/internal/queuestate"
 )
 
 // The counters of a set change in the command that changes a member.
@@ -144,7 +144,7 @@ func (s *state) countOpen(t *set, q *queue, n int64) {
 		return
 	}
 	s.sets.unlink(t, q.Rec.Id)
-	if t.rec.Open = slices.Delete(t.rec.Open, i, i+1); query.IsComplete(t.rec) {
+	if t.rec.Open = slices.Delete(t.rec.Open, i, i+1); queuestate.SetIsComplete(t.rec) {
 		s.sets.complete = append(s.sets.complete, t)
 	}
 }

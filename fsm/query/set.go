@@ -62,6 +62,3 @@ func (v *View) setOfFilter(f *fsmpb.MessageFilter) uint64 {
 func OpenMembers(t *fsmpb.Set) uint64 {
 	return t.GetTotal() - t.GetDone() - t.GetDead() - t.GetCancelled() - t.GetExpired()
 }
-
-// IsComplete reports whether a set must send its message now.
-func IsComplete(t *fsmpb.Set) bool { return t.SealedMs != 0 && t.EndedMs == 0 && len(t.Open) == 0 }

@@ -19,3 +19,6 @@ func WithoutQueues(rec *fsmpb.Set) *fsmpb.Set {
 	rec.Open = nil
 	return rec
 }
+
+// SetIsComplete reports whether a set must send its message now.
+func SetIsComplete(t *fsmpb.Set) bool { return t.SealedMs != 0 && t.EndedMs == 0 && len(t.Open) == 0 }

@@ -56,7 +56,7 @@ func (v *verifier) timerOfSet(name string, t *fsmpb.Set) {
 		d.At = t.EndedMs + limits.SetLifetime.Milliseconds()
 	case t.SealedMs == 0:
 		d.At = max(t.CreatedMs, t.JoinedMs) + limits.SetIdleTime.Milliseconds()
-	case query.IsComplete(t):
+	case queuestate.SetIsComplete(t):
 		d.At = v.s.Now + queuestate.LongestSetRetry
 	default:
 		return // it waits for its members
