@@ -163,7 +163,7 @@ cases+=(system:steps)
 expected[system:steps]='final step records of .*step charge: paid twice'
 mistake_system:steps() {
   only_system_test TestSystemQuickDirectoryOfLatestRelease
-  sed -i 's/fnv.New32a()/fnv.New32()/' fsm/step.go
+  sed -i 's/fnv.New32a()/fnv.New32()/' fsm/internal/jobstate/step.go
 }
 mistake_kubernetes() {
   sed -i '/^func TestSystemKubernetesTemplates(/!s/^func TestSystemKubernetes/func TestSystemLeftOut/' systemtest/*/*_test.go
