@@ -12,7 +12,8 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/access"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -97,7 +98,7 @@ func (a *Authenticator) IdentifySigned(ctx context.Context, r *http.Request) (Ca
 	if s.key, err = a.accessKey(ctx, s.accessKey); err != nil {
 		return c, nil, err
 	}
-	c.principal, c.accessKeyID = fsm.SQSPrincipal(s.key.hash), s.accessKey
+	c.principal, c.accessKeyID = access.SQSPrincipal(s.key.hash), s.accessKey
 	if c.ID, err = a.idOfKey(ctx, &c); err != nil {
 		return c, nil, c.check(err)
 	}
@@ -141,7 +142,7 @@ func (a *Authenticator) findAPIKey(ctx context.Context, id uint64) ([]byte, erro
 		defer cancel()
 		found, err = a.askLeader(ctx, query)
 	}
-	if fsm.HasCode(err, fsm.CodeAPIKeyNotFound) {
+	if errcode.Has(err, errcode.APIKeyNotFound) {
 		return nil, accessKeyUnknown()
 	}
 	return found.GetApiKey().GetHash(), err

@@ -3,7 +3,7 @@ package auth
 import (
 	"context"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -24,7 +24,7 @@ func (c *Caller) AuthorizeWithoutLeader(ctx context.Context, right *fsmpb.Right,
 	short, cancel := context.WithTimeout(ctx, shortLookupTimeout)
 	defer cancel()
 	err = c.Authorize(short, right, action, target)
-	if err == nil || fsm.HasCode(err, fsm.CodeForbidden) || fsm.HasCode(err, fsm.CodeUnauthenticated) {
+	if err == nil || errcode.Has(err, errcode.Forbidden) || errcode.Has(err, errcode.Unauthenticated) {
 		return err
 	}
 	origin := c.origin()

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/audit"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -101,7 +103,7 @@ func (c *Caller) Merge(part *fsmpb.Part, patient bool, deadline time.Time, done 
 // sign adds who sends a command, and for the audit trail also from where.
 func (c *Caller) sign(command *fsmpb.Command) {
 	command.Principal = c.principal
-	if c.Request != nil && fsm.IsAudited(command) {
+	if c.Request != nil && audit.IsAudited(command) {
 		command.Origin = c.origin()
 	}
 }
@@ -130,7 +132,7 @@ func (c *Caller) Verify(ctx context.Context, right *fsmpb.Right) error {
 
 // check forgets an API key that the state machine does not accept, and returns err.
 func (c *Caller) check(err error) error {
-	if err != nil && c.Method == ByAPIKey && fsm.HasCode(err, fsm.CodeUnauthenticated) {
+	if err != nil && c.Method == ByAPIKey && errcode.Has(err, errcode.Unauthenticated) {
 		c.auth.apiKeys.forget(c.principal.GetApiKey())
 		c.auth.accessKeys.forget(c.accessKeyID)
 	}
@@ -147,14 +149,14 @@ func (a *Authenticator) readStale(query *fsmpb.Query) (*fsmpb.QueryResult, error
 	return result, asError(err, false)
 }
 
-// asError turns every error of the cluster into an *fsm.Error. Only a write can have an unknown
+// asError turns every error of the cluster into an *errcode.Error. Only a write can have an unknown
 // outcome.
 func asError(err error, isWrite bool) error {
 	if err == nil {
 		return nil
 	}
-	e := fsm.Error{Code: CodeInternal, Unknown: true, Cause: err}
-	if known := (*fsm.Error)(nil); errors.As(err, &known) {
+	e := errcode.Error{Code: CodeInternal, Unknown: true, Cause: err}
+	if known := (*errcode.Error)(nil); errors.As(err, &known) {
 		e = *known
 	} else if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
 		e.Code = CodeTimeout

@@ -12,7 +12,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/access"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -100,14 +101,14 @@ func (a *Authenticator) IdentifyWithoutLeader(ctx context.Context, r *http.Reque
 		return c, err
 	}
 	found, err := a.readStale(lookup(c.principal, right))
-	if fsm.HasCode(err, fsm.CodeUnauthenticated) {
+	if errcode.Has(err, errcode.Unauthenticated) {
 		ctx, cancel := context.WithTimeout(ctx, shortLookupTimeout)
 		defer cancel()
 		// Without a leader, this node's state decides. But if a leader is only slow, or this node has
 		// no state yet, nobody has found the credential invalid.
 		newer, leaderErr := a.askLeader(ctx, lookup(c.principal, right))
 		_, noState := a.cluster.Keys(ctx)
-		if leaderErr == nil || fsm.HasCode(leaderErr, CodeTimeout) || noState != nil {
+		if leaderErr == nil || errcode.Has(leaderErr, CodeTimeout) || noState != nil {
 			found, err = newer, leaderErr
 		}
 	} else if err != nil && c.Method != ByAPIKey && right == nil { // this node has no state yet, but the signature is valid
@@ -133,7 +134,7 @@ func (a *Authenticator) readCredential(ctx context.Context, r *http.Request) (Ca
 		c.Method = ByAPIKey
 		hash, ok := HashAPIKey(text)
 		if !ok {
-			return c, &fsm.Error{Code: fsm.CodeUnauthenticated,
+			return c, &errcode.Error{Code: errcode.Unauthenticated,
 				Detail: "This API key is mistyped or incomplete. An API key is " + APIKeyPrefix + " followed by 43 characters."}
 		}
 		c.principal = &fsmpb.Principal{ApiKey: hash}
@@ -154,7 +155,7 @@ func (a *Authenticator) readCredential(ctx context.Context, r *http.Request) (Ca
 		return c, err
 	}
 	if claims.Subject != nil {
-		c.Method, c.ID, c.Expires = ByIssuer, fsm.SubjectID(claims.Subject), claims.Expires
+		c.Method, c.ID, c.Expires = ByIssuer, access.SubjectID(claims.Subject), claims.Expires
 		c.principal = &fsmpb.Principal{Subject: claims.Subject, SigningKey: claims.Key}
 		return c, nil
 	}
@@ -180,7 +181,7 @@ func credential(h http.Header) (string, error) {
 	}
 	for _, value := range h.Values("X-Api-Key") {
 		if value = strings.TrimSpace(value); !strings.HasPrefix(value, APIKeyPrefix) {
-			return "", &fsm.Error{Code: fsm.CodeUnauthenticated,
+			return "", &errcode.Error{Code: errcode.Unauthenticated,
 				Detail: "X-API-Key must be an API key, which begins with " + APIKeyPrefix + ". Send an access token as \"Authorization: Bearer <token>\"."}
 		}
 		found = append(found, value)
@@ -190,14 +191,14 @@ func credential(h http.Header) (string, error) {
 	}
 	for _, other := range found[1:] {
 		if other != found[0] {
-			return "", &fsm.Error{Code: fsm.CodeUnauthenticated, Detail: "The request has two different credentials. Send only one, in Authorization or in X-API-Key."}
+			return "", &errcode.Error{Code: errcode.Unauthenticated, Detail: "The request has two different credentials. Send only one, in Authorization or in X-API-Key."}
 		}
 	}
 	return found[0], nil
 }
 
 func missingCredential() error {
-	return &fsm.Error{Code: fsm.CodeUnauthenticated, Detail: "Authentication required. Send an access token or an API key as " +
+	return &errcode.Error{Code: errcode.Unauthenticated, Detail: "Authentication required. Send an access token or an API key as " +
 		"\"Authorization: Bearer <token or key>\", or the key as \"X-API-Key: <key>\"."}
 }
 
@@ -221,9 +222,9 @@ func (a *Authenticator) claims(ctx context.Context, text string) (Claims, error)
 	})
 	switch {
 	case errors.Is(err, ErrTokenExpired):
-		return c, &fsm.Error{Code: CodeTokenExpired, Cause: err}
+		return c, &errcode.Error{Code: CodeTokenExpired, Cause: err}
 	case errors.Is(err, ErrTokenInvalid), errors.Is(err, ErrTokenKey):
-		return c, &fsm.Error{Code: fsm.CodeUnauthenticated, Cause: err,
+		return c, &errcode.Error{Code: errcode.Unauthenticated, Cause: err,
 			Detail: "This cluster did not issue the access token. Log in and send the token from the response."}
 	}
 	return c, err
@@ -240,7 +241,7 @@ func (a *Authenticator) idOfKey(ctx context.Context, c *Caller) (uint64, error) 
 			defer cancel()
 			found, err = a.askLeader(ctx, lookup(p, nil))
 		}
-		if fsm.HasCode(err, CodeOverloaded) { // this node may have caught up in the meantime
+		if errcode.Has(err, CodeOverloaded) { // this node may have caught up in the meantime
 			if late, lateErr := a.readStale(lookup(p, nil)); lateErr == nil {
 				found, err = late, nil
 			}
@@ -278,7 +279,7 @@ func lookup(p *fsmpb.Principal, right *fsmpb.Right) *fsmpb.Query {
 // can cause that, so the number of lookups is limited.
 func (a *Authenticator) askLeader(ctx context.Context, q *fsmpb.Query) (*fsmpb.QueryResult, error) {
 	if !a.lookups.enter(ctx, maxWaitingLookups, lookupWait) {
-		return nil, &fsm.Error{Code: CodeOverloaded,
+		return nil, &errcode.Error{Code: CodeOverloaded,
 			Detail: "This node is checking too many credentials that it does not know. Retry later or use another node."}
 	}
 	defer a.lookups.leave(lookupPause)

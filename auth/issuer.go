@@ -11,7 +11,7 @@ import (
 	"github.com/coreos/go-oidc/v3/oidc"
 	"github.com/golang-jwt/jwt/v5"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -49,7 +49,7 @@ func (a *Authenticator) subjectClaims(ctx context.Context, url, text string) (c 
 	defer cancel()
 	newest, leaderErr := a.askLeader(short, listIssuers())
 	switch {
-	case fsm.HasCode(leaderErr, fsm.CodeUnauthenticated):
+	case errcode.Has(leaderErr, errcode.Unauthenticated):
 		return c, err
 	case leaderErr != nil: // a rejection would end a worker whose token may be valid
 		return c, leaderErr
@@ -62,7 +62,7 @@ var errNotConfigured = errors.New("no issuer or rule for the token")
 
 // rejectToken returns an error whose detail is for the caller, and whose cause is for the log.
 func rejectToken(cause error, detail string) error {
-	return &fsm.Error{Code: fsm.CodeUnauthenticated, Cause: fmt.Errorf("%w: %w", ErrTokenInvalid, cause), Detail: detail}
+	return &errcode.Error{Code: errcode.Unauthenticated, Cause: fmt.Errorf("%w: %w", ErrTokenInvalid, cause), Detail: detail}
 }
 
 // firstAdmitting checks a token with the issuers that have its URL and one of its audiences.
@@ -101,7 +101,7 @@ func (a *Authenticator) verify(ctx context.Context, issuer *fsmpb.Issuer, text s
 	case !keys.signed:
 		return nil, nil, rejectToken(err, "The token has no valid signature of its issuer with RSA, ECDSA or EdDSA.")
 	case errors.As(err, new(*oidc.TokenExpiredError)):
-		err = &fsm.Error{Code: CodeTokenExpired, Cause: err, Detail: "The token has expired. Get a new one from its issuer."}
+		err = &errcode.Error{Code: CodeTokenExpired, Cause: err, Detail: "The token has expired. Get a new one from its issuer."}
 	case err != nil:
 		err = rejectToken(err, "The token is not valid yet, or has a wrong claim such as iss or aud. The log of this node has the reason.")
 	default:
@@ -122,7 +122,7 @@ func (a *Authenticator) signSubject(ctx context.Context, subject *fsmpb.Subject,
 	}
 	all := signingKeys(keys)
 	if len(all) == 0 {
-		return "", &fsm.Error{Code: CodeInternal, Cause: errors.New("the cluster has no signing key")}
+		return "", &errcode.Error{Code: CodeInternal, Cause: errors.New("the cluster has no signing key")}
 	}
 	return SignAccess(all[len(all)-1], Claims{Name: subject.Name, Subject: subject}, a.cluster.Now().UnixMilli(), life)
 }

@@ -15,8 +15,9 @@ import (
 	"github.com/go-jose/go-jose/v4"
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // The key set of go-oidc asks the issuer for each token with an unknown key, and keeps withdrawn keys until then. So a node has its own.
@@ -98,7 +99,7 @@ func (all *remotes) of(issuer *fsmpb.Issuer) *remote {
 func (all *remotes) keepOnly(issuers []*fsmpb.Issuer) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	if len(all.all) <= 2*fsm.MaxIssuers {
+	if len(all.all) <= 2*limits.MaxIssuers {
 		return
 	}
 	for key := range all.all {
@@ -190,7 +191,7 @@ func parseKeys(body []byte) (keys []jose.JSONWebKey, err error) {
 
 // unavailable returns the error for a client. The log has the reason, which can name internal addresses.
 func unavailable(cause error) error {
-	return &fsm.Error{Code: CodeIssuerUnavailable, Cause: cause, RetryAfter: fetchPause}
+	return &errcode.Error{Code: CodeIssuerUnavailable, Cause: cause, RetryAfter: fetchPause}
 }
 
 // discover returns the endpoints of an issuer.

@@ -17,7 +17,7 @@ import (
 	"github.com/coreos/go-oidc/v3/oidc"
 	"golang.org/x/oauth2"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -108,7 +108,7 @@ func (a *Authenticator) oauthClient(ctx context.Context, l IssuerLogin) (*fsmpb.
 	}
 	i := slices.IndexFunc(all, func(issuer *fsmpb.Issuer) bool { return issuer.Name == l.Issuer && issuer.Login })
 	if i < 0 {
-		return nil, nil, &fsm.Error{Code: fsm.CodeIssuerNotFound, Detail: "This cluster offers no login with that provider."}
+		return nil, nil, &errcode.Error{Code: errcode.IssuerNotFound, Detail: "This cluster offers no login with that provider."}
 	}
 	issuer := all[i]
 	provider, err := a.remotes.of(issuer).discover(ctx)
@@ -160,12 +160,12 @@ func providerError(name, description string) string {
 }
 
 func providerDown(issuer string, cause error) error {
-	return &fsm.Error{Code: CodeIssuerUnavailable, Cause: cause,
+	return &errcode.Error{Code: CodeIssuerUnavailable, Cause: cause,
 		Detail: issuer + " does not respond as it should. Try again later, or log in with a password. The log of this node has the reason."}
 }
 
 func loginRejected(format string, args ...any) error {
-	return &fsm.Error{Code: fsm.CodeUnauthenticated, Detail: fmt.Sprintf(format, args...)}
+	return &errcode.Error{Code: errcode.Unauthenticated, Detail: fmt.Sprintf(format, args...)}
 }
 
 const (
@@ -203,7 +203,7 @@ func (e *exchangeLimit) laneOf(issuer string, client netip.Addr) *gate {
 func (e *exchangeLimit) run(ctx context.Context, issuer string, client netip.Addr, exchange func() error) error {
 	lane := e.laneOf(issuer, client)
 	if !lane.enter(ctx, maxWaitingExchanges, exchangeWait) {
-		return &fsm.Error{Code: CodeBusy, Detail: "This node is checking too many logins. Try again in a moment."}
+		return &errcode.Error{Code: CodeBusy, Detail: "This node is checking too many logins. Try again in a moment."}
 	}
 	pause := exchangePause
 	defer func() { lane.leave(pause) }()

@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 )
 
 func TestWrongCodesCannotFloodAProvider(t *testing.T) {
@@ -22,7 +22,7 @@ func TestWrongCodesCannotFloodAProvider(t *testing.T) {
 			for i := range 1_000 {
 				flood.Go(func() {
 					err := limit.run(t.Context(), "sso", address(i%addresses), func() error { reached.Add(1); return errors.New("wrong code") })
-					if fsm.HasCode(err, CodeBusy) {
+					if errcode.Has(err, CodeBusy) {
 						busy.Add(1)
 					}
 				})

@@ -6,7 +6,7 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 )
 
 // IsLocal reports whether a request comes from this machine. A proxy on this machine that passes on
@@ -61,12 +61,12 @@ func (a *Authenticator) UseLocalSecret(r *http.Request) (Caller, error) {
 	c := a.Anonymous()
 	c.Method = ByLocalSecret
 	if !IsLocal(r) {
-		return c, &fsm.Error{Code: fsm.CodeForbidden,
+		return c, &errcode.Error{Code: errcode.Forbidden,
 			Detail: "The local secret works only on the node's own machine, with localhost or a loopback address in the Host header. Run the command there, or ask an admin."}
 	}
 	_, secret, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	if a.localSecret == nil || !a.localSecret.Use(strings.TrimSpace(secret)) {
-		return c, &fsm.Error{Code: fsm.CodeUnauthenticated,
+		return c, &errcode.Error{Code: errcode.Unauthenticated,
 			Detail: "Wrong local secret. The current one is in the file local-secret of the node's data directory, and changes after each use."}
 	}
 	return c, nil

@@ -7,8 +7,9 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // Tokens are the two tokens of a login.
@@ -31,12 +32,12 @@ func (a *Authenticator) VerifyPassword(ctx context.Context, r *http.Request, nam
 	var throttled *ThrottledError
 	switch {
 	case errors.As(err, &throttled):
-		return nil, &fsm.Error{Code: CodeTooManyAttempts, RetryAfter: throttled.Wait,
+		return nil, &errcode.Error{Code: CodeTooManyAttempts, RetryAfter: throttled.Wait,
 			Detail: fmt.Sprintf("Too many wrong passwords came from this address. Retry in %s.", throttled.Wait.Round(time.Second))}
 	case err != nil:
 		return nil, hashError(err)
 	case !right:
-		return nil, &fsm.Error{Code: CodeInvalidCredentials}
+		return nil, &errcode.Error{Code: CodeInvalidCredentials}
 	}
 	return &fsmpb.Principal{Name: u.GetName(), User: u.GetId(), Version: u.GetVersion()}, nil
 }
@@ -55,7 +56,7 @@ func (a *Authenticator) HashPassword(ctx context.Context, r *http.Request, passw
 func (a *Authenticator) userNamed(ctx context.Context, name string) (*fsmpb.User, error) {
 	_, unready := a.cluster.Keys(ctx)
 	result, err := a.read(ctx, &fsmpb.Query{Op: &fsmpb.Query_GetUser{GetUser: &fsmpb.GetUser{Name: name}}})
-	if fsm.HasCode(err, fsm.CodeUserNotFound) {
+	if errcode.Has(err, errcode.UserNotFound) {
 		return nil, unready
 	}
 	return result.GetUser(), err
@@ -64,19 +65,19 @@ func (a *Authenticator) userNamed(ctx context.Context, name string) (*fsmpb.User
 // hashError translates an error of the hasher. Nothing was proposed yet.
 func hashError(err error) error {
 	switch {
-	case errors.As(err, new(*fsm.Error)):
+	case errors.As(err, new(*errcode.Error)):
 		return err
 	case errors.Is(err, ErrBusy):
-		return &fsm.Error{Code: CodeBusy, Detail: "Too many passwords are being checked at the moment. Retry in a second.", Cause: err}
+		return &errcode.Error{Code: CodeBusy, Detail: "Too many passwords are being checked at the moment. Retry in a second.", Cause: err}
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
-		return &fsm.Error{Code: CodeTimeout, Detail: "The password could not be checked in time. Retry later.", Cause: err}
+		return &errcode.Error{Code: CodeTimeout, Detail: "The password could not be checked in time. Retry later.", Cause: err}
 	}
-	return &fsm.Error{Code: CodeInternal, Cause: err}
+	return &errcode.Error{Code: CodeInternal, Cause: err}
 }
 
 // Login creates tokens for a user whose password VerifyPassword has checked.
 func (a *Authenticator) Login(ctx context.Context, user *fsmpb.Principal) (Tokens, error) {
-	return a.login(ctx, &fsmpb.Login{User: user}, fsm.AccessTokenLife)
+	return a.login(ctx, &fsmpb.Login{User: user}, limits.AccessTokenLife)
 }
 
 // login signs with the leader's key, because that of this node may have just been revoked. The password was correct, so this read
@@ -92,7 +93,7 @@ func (a *Authenticator) login(ctx context.Context, login *fsmpb.Login, accessLif
 // LoginBrowser returns the access token for a login cookie. It lasts as long as its login, because a refresh would need a leader,
 // and people need the console most when there is none.
 func (a *Authenticator) LoginBrowser(ctx context.Context, user *fsmpb.Principal) (string, error) {
-	tokens, err := a.login(ctx, &fsmpb.Login{User: user, Browser: true}, fsm.RefreshTokenLife)
+	tokens, err := a.login(ctx, &fsmpb.Login{User: user, Browser: true}, limits.RefreshTokenLife)
 	return tokens.Access, err
 }
 
@@ -111,7 +112,7 @@ func (a *Authenticator) Refresh(ctx context.Context, refreshToken string) (Token
 	}
 	return a.createTokens(ctx, keys, &fsmpb.Command{Op: &fsmpb.Command_RefreshToken{
 		RefreshToken: &fsmpb.RefreshToken{User: c.User, Family: c.Family, Generation: c.Generation},
-	}}, fsm.AccessTokenLife)
+	}}, limits.AccessTokenLife)
 }
 
 // Logout revokes the login that a refresh token belongs to, with all of its tokens. Any refresh
@@ -134,7 +135,7 @@ func (a *Authenticator) Logout(ctx context.Context, refreshToken string) error {
 func (a *Authenticator) createTokens(ctx context.Context, keys *fsmpb.Keys, command *fsmpb.Command, accessLife time.Duration) (Tokens, error) {
 	all := signingKeys(keys)
 	if len(all) == 0 { // before the command, which would be useless without a key
-		return Tokens{}, &fsm.Error{Code: CodeInternal, Cause: errors.New("the cluster has no signing key")}
+		return Tokens{}, &errcode.Error{Code: CodeInternal, Cause: errors.New("the cluster has no signing key")}
 	}
 	key, anyone := all[len(all)-1], a.Anonymous()
 	result, err := anyone.Propose(ctx, command)
@@ -148,7 +149,7 @@ func (a *Authenticator) createTokens(ctx context.Context, keys *fsmpb.Keys, comm
 	if err != nil {
 		return Tokens{}, err
 	}
-	refresh, err := SignRefresh(key, c, f.GetRotatedMs(), fsm.RefreshTokenLife)
+	refresh, err := SignRefresh(key, c, f.GetRotatedMs(), limits.RefreshTokenLife)
 	return Tokens{access, refresh}, err
 }
 
@@ -161,9 +162,9 @@ func (a *Authenticator) refreshClaims(ctx context.Context, text string) (c Claim
 	})
 	switch {
 	case errors.Is(err, ErrTokenExpired):
-		return c, nil, &fsm.Error{Code: fsm.CodeRefreshInvalid, Detail: "The refresh token has expired. Log in again.", Cause: err}
+		return c, nil, &errcode.Error{Code: errcode.RefreshInvalid, Detail: "The refresh token has expired. Log in again.", Cause: err}
 	case errors.Is(err, ErrTokenInvalid), errors.Is(err, ErrTokenKey):
-		return c, nil, &fsm.Error{Code: fsm.CodeRefreshInvalid, Detail: "This cluster did not issue the refresh token. Log in again.", Cause: err}
+		return c, nil, &errcode.Error{Code: errcode.RefreshInvalid, Detail: "This cluster did not issue the refresh token. Log in again.", Cause: err}
 	}
 	return c, used, err
 }

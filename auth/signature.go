@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 )
 
 // Codes of requests with an AWS Signature Version 4. The part after the dot is for the SQS API.
@@ -50,7 +50,7 @@ type Signature struct {
 }
 
 func signatureError(code, format string, args ...any) error {
-	return &fsm.Error{Code: code, Detail: fmt.Sprintf(format, args...)}
+	return &errcode.Error{Code: code, Detail: fmt.Sprintf(format, args...)}
 }
 
 // parseSignature reads the signature of a request without checking it.

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -75,7 +75,7 @@ func TestSignature(t *testing.T) {
 }
 
 func codeOf(err error) string {
-	if e, ok := err.(*fsm.Error); ok {
+	if e, ok := err.(*errcode.Error); ok {
 		return e.Code
 	}
 	return ""

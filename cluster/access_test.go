@@ -10,7 +10,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/cluster/clusterpb"
 	"github.com/fastqueue/fastqueue/cluster/transport"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -126,11 +126,11 @@ func TestStolenDiskIsUselessAfterRotation(t *testing.T) {
 	admin := &fsmpb.Principal{Name: "admin", User: 1, Version: 1, SigningKey: stolen.SigningKeys[0].Id}
 	forged := createQueueCommand("q")
 	forged.Principal = admin
-	if _, err := other.Propose(ctx, forged); !fsm.HasCode(err, fsm.CodeUnauthenticated) {
+	if _, err := other.Propose(ctx, forged); !errcode.Has(err, errcode.Unauthenticated) {
 		t.Errorf("a command with an old access token: %v", err)
 	}
 	question := &fsmpb.Query{Principal: admin, Op: &fsmpb.Query_ListUsers{ListUsers: &fsmpb.ListUsers{Limit: 1}}}
-	if _, err := other.Read(ctx, question); !fsm.HasCode(err, fsm.CodeUnauthenticated) {
+	if _, err := other.Read(ctx, question); !errcode.Has(err, errcode.Unauthenticated) {
 		t.Errorf("a query with an old access token: %v", err)
 	}
 }

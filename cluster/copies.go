@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -19,7 +20,7 @@ func (n *Node) proposeWhole(ctx context.Context, c *fsmpb.Command) (*fsmpb.Resul
 	for {
 		result, err := n.prober.Propose(ctx, c, n.proposeAlone)
 		sent := result.GetSend()
-		if result.GetError().GetCode() != fsm.CodeTooManyCopies && sent.GetError().GetCode() != fsm.CodeTooManyCopies {
+		if result.GetError().GetCode() != errcode.TooManyCopies && sent.GetError().GetCode() != errcode.TooManyCopies {
 			return result, err
 		}
 		if fsm.HasChanged(sent) {
@@ -38,7 +39,7 @@ func (n *Node) sendRest(ctx context.Context, c *fsmpb.Command, first *fsmpb.Resu
 		rest.IdempotencyKey = &fsmpb.IdempotencyKey{Key: keyOfRest(key.Key, len(rest.Messages)), RequestHash: key.RequestHash}
 	}
 	later, err := n.proposeWhole(ctx, &fsmpb.Command{Principal: c.Principal, Op: &fsmpb.Command_SendMessage{SendMessage: rest}})
-	if failure, ok := errors.AsType[*fsm.Error](err); ok {
+	if failure, ok := errors.AsType[*errcode.Error](err); ok {
 		return nil, orUnknown(failure, true) // a part has been sent
 	}
 	whole := &fsmpb.SendResult{Queue: sent.Queue, First: sent.First, Error: later.GetSend().GetError(), Exceptions: slices.Clone(sent.Exceptions)}
@@ -67,7 +68,7 @@ func storedNumbers(sent *fsmpb.SendResult, count int) (numbers []uint64) {
 
 func isPutOff(r *fsmpb.OperationResult) bool {
 	code := r.Error.GetCode()
-	return code == fsm.CodeTooManyCopies || code == fsm.CodeNeedsContent || code == fsm.CodeTooEarly
+	return code == errcode.TooManyCopies || code == errcode.NeedsContent || code == errcode.TooEarly
 }
 
 // rest returns the operations of a part that these results have put off. When they are done, so is the whole part.
@@ -78,7 +79,7 @@ func (p part) rest(results []*fsmpb.OperationResult, doubt bool) part {
 			rest.Operations, places = append(rest.Operations, o), append(places, i)
 		}
 	}
-	return part{Part: rest, bytes: p.bytes, alone: p.alone, deadline: p.deadline, done: func(later []*fsmpb.OperationResult, laterDoubt bool, err *fsm.Error) {
+	return part{Part: rest, bytes: p.bytes, alone: p.alone, deadline: p.deadline, done: func(later []*fsmpb.OperationResult, laterDoubt bool, err *errcode.Error) {
 		if err != nil {
 			unknown := doubt || laterDoubt || len(places) < len(results)
 			p.done(nil, unknown, orUnknown(err, unknown))

@@ -10,10 +10,12 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
-// With fsm.MaxSubscribers, a log entry has room for the copies of this many small messages.
+// With limits.MaxSubscribers, a log entry has room for the copies of this many small messages.
 const publishedPerEntry = 17
 
 // createCrowdedTopic creates the topic q with the most subscribers. Only "all" has room for more than one message, and the
@@ -25,7 +27,7 @@ func (c *testCluster) createCrowdedTopic(fifo uint32) {
 	}
 	create("q", &fsmpb.QueueSettings{Topic: 1})
 	create("all", &fsmpb.QueueSettings{Topics: []string{"q"}, MaxLength: 1_000, VisibilityTimeoutS: 30})
-	inParallel(fsm.MaxSubscribers-1, func(i int) {
+	inParallel(limits.MaxSubscribers-1, func(i int) {
 		create(fmt.Sprint("listener", i), &fsmpb.QueueSettings{Topics: []string{"q"}, MaxLength: 1, DeleteWhenIdleS: 3_600})
 	})
 }
@@ -113,7 +115,7 @@ func TestRetryCompletesABatchForATopic(t *testing.T) {
 		late, cancel := context.WithTimeout(t.Context(), 0)
 		defer cancel()
 		_, err = c.nodes[0].sendRest(late, publishBatch(count), part)
-		if e, _ := errors.AsType[*fsm.Error](err); e == nil || !e.Unknown {
+		if e, _ := errors.AsType[*errcode.Error](err); e == nil || !e.Unknown {
 			t.Errorf("after a part was sent, the error is %#v", err)
 		}
 		c.stop(0)
@@ -183,7 +185,7 @@ func TestPartsThatAreNotPutOffKeepTheirResults(t *testing.T) {
 			sends int
 		}{{"plain", 1}, {"q", publishedPerEntry - 1}, {"q", 2}, {"q", 1}} {
 			operations := &fsmpb.Part{Queue: p.queue, Operations: slices.Repeat([]*fsmpb.Operation{sendOperation(0)}, p.sends)}
-			parts = append(parts, part{Part: operations, deadline: deadline, done: func(all []*fsmpb.OperationResult, doubt bool, err *fsm.Error) {
+			parts = append(parts, part{Part: operations, deadline: deadline, done: func(all []*fsmpb.OperationResult, doubt bool, err *errcode.Error) {
 				results[i] = partResult{all, doubt, err}
 				time.Sleep(time.Until(deadline))
 			}})

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -55,7 +55,7 @@ var forwardedRequests = map[string]forwarded{
 		},
 		again: func(c *virtualCluster, first *fsmpb.Receipt) {
 			r := c.propose(2, deleteCommand(first))
-			if code := r.GetDelete().GetErrors()[0].Code; code != "" && code != fsm.CodeMessageNotFound {
+			if code := r.GetDelete().GetErrors()[0].Code; code != "" && code != errcode.MessageNotFound {
 				c.t.Errorf("deleted again: %q", code)
 			}
 			c.wantAll("q")
@@ -68,7 +68,7 @@ var forwardedRequests = map[string]forwarded{
 		judge: func(*virtualCluster, *fsmpb.Result) {},
 		again: func(c *virtualCluster, _ *fsmpb.Receipt) {
 			_, err := c.nodes[2].Propose(context.Background(), createQueueCommand("new"))
-			if e, ok := errors.AsType[*fsm.Error](err); err != nil && (!ok || e.Code != fsm.CodeQueueExists) {
+			if e, ok := errors.AsType[*errcode.Error](err); err != nil && (!ok || e.Code != errcode.QueueExists) {
 				c.t.Errorf("created again: %v", err)
 			}
 		},

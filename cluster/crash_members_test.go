@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/fastqueue/fastqueue/cluster/replica"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 )
 
 // memberChange is a membership change of a cluster that node 0 leads.
@@ -47,11 +47,11 @@ var memberChanges = map[string]memberChange{
 			via, done := c.nodes[1].Node, make(chan error, 1)
 			go func() {
 				err := via.RemoveMember(ctx, name(3))
-				for e := (*fsm.Error)(nil); errors.As(err, &e) && e.PublicCode() != CodeMemberNotFound && ctx.Err() == nil; {
+				for e := (*errcode.Error)(nil); errors.As(err, &e) && e.PublicCode() != CodeMemberNotFound && ctx.Err() == nil; {
 					time.Sleep(100 * time.Millisecond)
 					err = via.RemoveMember(ctx, name(3))
 				}
-				if e := (*fsm.Error)(nil); errors.As(err, &e) && e.PublicCode() == CodeMemberNotFound {
+				if e := (*errcode.Error)(nil); errors.As(err, &e) && e.PublicCode() == CodeMemberNotFound {
 					err = nil // an earlier attempt removed it
 				}
 				done <- err

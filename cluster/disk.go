@@ -12,7 +12,7 @@ import (
 	"github.com/fastqueue/fastqueue/cluster/replica"
 
 	"github.com/fastqueue/fastqueue/cluster/internal/pressure"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 )
 
 const (
@@ -168,7 +168,7 @@ func (n *Node) countLowDisks(r *replica.Replica) (voters, low int) {
 }
 
 // errDiskLow rejects a write while the disks of most voters are low.
-func errDiskLow() *fsm.Error { return &fsm.Error{Code: CodeDiskLow, RetryAfter: diskRetry} }
+func errDiskLow() *errcode.Error { return &errcode.Error{Code: CodeDiskLow, RetryAfter: diskRetry} }
 
 // The default of DiskReserve is the larger of these two.
 const (

@@ -8,6 +8,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/cluster/internal/pressure"
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -78,7 +79,7 @@ func (n *Node) partUnderPressure(stage pressure.Stage, by *fsmpb.Principal, p *f
 		go done(nil, false, errDiskLow())
 		return nil, nil
 	}
-	return rejected.Part(p), func(results []*fsmpb.OperationResult, doubt bool, err *fsm.Error) {
+	return rejected.Part(p), func(results []*fsmpb.OperationResult, doubt bool, err *errcode.Error) {
 		if err == nil {
 			results = rejected.PartResults(results)
 		}

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -34,7 +34,7 @@ func TestStopsPassOnLowDisks(t *testing.T) {
 			stop := &fsmpb.SignalMessage{Queue: "q", Job: &fsmpb.Receipt{Number: c.receipts[i].Number}, Stop: true}
 			c.propose(1, &fsmpb.Command{Op: &fsmpb.Command_SignalMessage{SignalMessage: stop}})
 			// An older node forwards its sends without a check.
-			if _, err := c.nodes[1].proposeAlone(c.t.Context(), sendCommand("q", "job")); !fsm.HasCode(err, CodeDiskLow) {
+			if _, err := c.nodes[1].proposeAlone(c.t.Context(), sendCommand("q", "job")); !errcode.Has(err, CodeDiskLow) {
 				c.t.Errorf("with %d bytes, the leader responds to a send with %v", free, err)
 			}
 		}
@@ -101,10 +101,10 @@ func TestFullDisksStopOnlyGrowingQueues(t *testing.T) {
 		c.propose(1, changeCommand(admin, c.step(1, 50_000)))
 		expect("after a large step", "q", 0)
 		expect("after a large step", "other", 1)
-		for queue, code := range map[string]string{"q": fsm.CodeQueueExists, "new": CodeDiskLow} {
+		for queue, code := range map[string]string{"q": errcode.QueueExists, "new": CodeDiskLow} {
 			create := createQueueCommand(queue)
 			create.GetCreateQueue().Settings.Tags = []*fsmpb.Tag{{Name: "a", Value: largeText}}
-			if _, err := c.proposeWithin(1, create, time.Second); !fsm.HasCode(err, code) {
+			if _, err := c.proposeWithin(1, create, time.Second); !errcode.Has(err, code) {
 				c.t.Errorf("the creation of %s gets %v, want %s", queue, err, code)
 			}
 		}

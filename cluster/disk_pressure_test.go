@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -65,7 +65,7 @@ var diskMarks = map[string]string{"": ".", CodeDiskLow: "x"}
 // mergeMarks applies operations through a follower, and returns one of diskMarks for each.
 func (c *fullCluster) mergeMarks(part *fsmpb.Part) string {
 	done := make(chan string, 1)
-	c.nodes[1].Merge(admin, part, false, time.Now().Add(time.Second), func(results []*fsmpb.OperationResult, _ bool, _ *fsm.Error) {
+	c.nodes[1].Merge(admin, part, false, time.Now().Add(time.Second), func(results []*fsmpb.OperationResult, _ bool, _ *errcode.Error) {
 		got := ""
 		for _, result := range results {
 			got += diskMarks[result.Error.GetCode()]

@@ -14,7 +14,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 )
 
 // testDisks gives every node a disk of 100 GiB. The test sets the free bytes.
@@ -71,7 +71,7 @@ func TestSendsFailWhileMajorityIsLowOnDiskSpace(t *testing.T) {
 		disks.free[1].Store(tight)
 		eventually(t, "sends to be refused", func() bool { return refused(true) })
 		for i := range c.nodes {
-			err, ok := errors.AsType[*fsm.Error](trySend(c.testCluster, i))
+			err, ok := errors.AsType[*errcode.Error](trySend(c.testCluster, i))
 			if !ok || err.Code != CodeDiskLow || err.Unknown || err.RetryAfter != diskRetry {
 				t.Errorf("a send through %s while two of three disks are low: %+v", name(i), err)
 			}
@@ -110,7 +110,7 @@ func TestLeaderWithLowDiskTransfersLeadership(t *testing.T) {
 		disks.free[other].Store(tight) // not a better target, although its log may be as complete
 		eventually(t, "it to be known", func() bool { return low(c.nodes[first].Cluster(), other) })
 		_, err := c.nodes[first].TransferLeadership(t.Context(), name(other))
-		if e, ok := errors.AsType[*fsm.Error](err); !ok || e.Code != CodeTargetDiskLow || e.Unknown || e.Names[0] != name(other) || e.Count != 1024 {
+		if e, ok := errors.AsType[*errcode.Error](err); !ok || e.Code != CodeTargetDiskLow || e.Unknown || e.Names[0] != name(other) || e.Count != 1024 {
 			t.Errorf("a transfer to a node whose disk is low: %v", err)
 		}
 		disks.free[first].Store(tight)

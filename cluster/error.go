@@ -7,7 +7,7 @@ import (
 	"github.com/fastqueue/fastqueue/cluster/backup"
 	"github.com/fastqueue/fastqueue/cluster/clusterpb"
 	"github.com/fastqueue/fastqueue/cluster/replica"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 )
 
 // Codes of errors of the cluster. The unexported ones are used between members only.
@@ -22,7 +22,7 @@ const (
 	CodeExpired         = replica.CodeExpired
 	CodeNotTransferred  = replica.CodeNotTransferred
 	CodeTransferUnknown = replica.CodeTransferUnknown
-	CodeDiskLow         = fsm.CodeDiskLow
+	CodeDiskLow         = errcode.DiskLow
 	CodeMemberNotFound  = "member_not_found" // for a removal or a leadership transfer
 	CodeNoSuchMember    = "member_not_found.named"
 	CodeMajorityAtRisk  = "majority_at_risk" // the request could leave the cluster without a quorum
@@ -49,10 +49,10 @@ const (
 const diskRetry = 10 * time.Second
 
 // final reports whether an immediate retry would not help.
-func final(e *fsm.Error) bool { return e.Code != codeNotLeader && e.PublicCode() != CodeTimeout }
+func final(e *errcode.Error) bool { return e.Code != codeNotLeader && e.PublicCode() != CodeTimeout }
 
 // orUnknown marks an error as unknown if an earlier attempt may have been applied.
-func orUnknown(e *fsm.Error, unknown bool) *fsm.Error {
+func orUnknown(e *errcode.Error, unknown bool) *errcode.Error {
 	if !unknown || e.Unknown {
 		return e
 	}
@@ -61,11 +61,11 @@ func orUnknown(e *fsm.Error, unknown bool) *fsm.Error {
 	return &explained
 }
 
-func errRefused(reason string) *fsm.Error {
-	return &fsm.Error{Code: codeRefused, Cause: errors.New(reason)}
+func errRefused(reason string) *errcode.Error {
+	return &errcode.Error{Code: codeRefused, Cause: errors.New(reason)}
 }
 
-func failureOf(e *fsm.Error) *clusterpb.Failure {
+func failureOf(e *errcode.Error) *clusterpb.Failure {
 	f := &clusterpb.Failure{Code: e.Code, Count: e.Count, Limit: e.Limit, Names: e.Names, Unknown: e.Unknown}
 	if e.Cause != nil {
 		f.Cause = e.Cause.Error()
@@ -73,8 +73,8 @@ func failureOf(e *fsm.Error) *clusterpb.Failure {
 	return f
 }
 
-func fromFailure(f *clusterpb.Failure) *fsm.Error {
-	e := &fsm.Error{Code: f.Code, Count: f.Count, Limit: f.Limit, Names: f.Names, Unknown: f.Unknown}
+func fromFailure(f *clusterpb.Failure) *errcode.Error {
+	e := &errcode.Error{Code: f.Code, Count: f.Count, Limit: f.Limit, Names: f.Names, Unknown: f.Unknown}
 	if f.Cause != "" {
 		e.Cause = errors.New(f.Cause)
 	}

@@ -10,7 +10,9 @@ import (
 	"github.com/fastqueue/fastqueue/cluster/internal/pressure"
 	"github.com/fastqueue/fastqueue/cluster/transport"
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // Handle responds to a request of another member or of this node itself. Members never forward a
@@ -65,7 +67,7 @@ func (n *Node) handleAsLeader(ctx context.Context, sender string, r *replica.Rep
 		return
 	}
 	if sender != n.directory.ID && !r.Has(sender) {
-		respond(failed(&fsm.Error{Code: codeRemoved}))
+		respond(failed(&errcode.Error{Code: codeRemoved}))
 		return
 	}
 	switch op := req.Op.(type) {
@@ -76,7 +78,7 @@ func (n *Node) handleAsLeader(ctx context.Context, sender string, r *replica.Rep
 	case *clusterpb.Request_Wait:
 		n.handleWait(ctx, sender, l, req, respond)
 	case *clusterpb.Request_Read:
-		l.Read(op.Read, func(result *fsmpb.QueryResult, err *fsm.Error) {
+		l.Read(op.Read, func(result *fsmpb.QueryResult, err *errcode.Error) {
 			n.logRequest("read", sender, req, err)
 			if err != nil {
 				respond(failed(err))
@@ -91,7 +93,7 @@ func (n *Node) handleAsLeader(ctx context.Context, sender string, r *replica.Rep
 	case *clusterpb.Request_Transfer:
 		go func() { respond(n.transfer(l, op.Transfer.Name)) }()
 	default:
-		respond(failed(&fsm.Error{Code: fsm.CodeUpgradeUnfinished}))
+		respond(failed(&errcode.Error{Code: errcode.UpgradeUnfinished}))
 	}
 }
 
@@ -99,7 +101,7 @@ func (n *Node) handleAsLeader(ctx context.Context, sender string, r *replica.Rep
 func (n *Node) handlePropose(ctx context.Context, sender string, l *replica.Leadership, req *clusterpb.Request, respond func(*clusterpb.Response)) {
 	command := req.GetPropose()
 	if !canApply(n.replica.Load(), sender == n.directory.ID, command) {
-		respond(failed(&fsm.Error{Code: fsm.CodeUpgradeUnfinished}))
+		respond(failed(&errcode.Error{Code: errcode.UpgradeUnfinished}))
 		return
 	}
 	if n.sendsRejected.Load() && pressure.IsSend(command) {
@@ -112,7 +114,7 @@ func (n *Node) handlePropose(ctx context.Context, sender string, l *replica.Lead
 	if req.Patient {
 		propose = l.ProposePatiently
 	}
-	propose(command, deadline(ctx, req), func(result *fsmpb.Result, err *fsm.Error) {
+	propose(command, deadline(ctx, req), func(result *fsmpb.Result, err *errcode.Error) {
 		n.logRequest("propose", sender, req, err)
 		if err != nil {
 			respond(failed(err))
@@ -133,11 +135,11 @@ func (n *Node) handleReceive(stream context.Context, sender string, l *replica.L
 	op := req.GetReceive()
 	c := &fsmpb.Command{}
 	if err := c.UnmarshalVT(op.Command); err != nil || c.GetReceiveMessage() == nil || !canApply(n.replica.Load(), sender == n.directory.ID, op.Command) {
-		respond(failed(&fsm.Error{Code: fsm.CodeUpgradeUnfinished}))
+		respond(failed(&errcode.Error{Code: errcode.UpgradeUnfinished}))
 		return
 	}
 	receive := c.GetReceiveMessage()
-	wait := time.Duration(min(max(0, op.WaitMs), fsm.MaxSubscriptionWait.Milliseconds())) * time.Millisecond
+	wait := time.Duration(min(max(0, op.WaitMs), limits.MaxSubscriptionWait.Milliseconds())) * time.Millisecond
 	deletes := len(receive.GetDelete()) > 0
 	if deletes { // the results of deletes must not wait
 		wait = 0
@@ -151,7 +153,7 @@ func (n *Node) handleReceive(stream context.Context, sender string, l *replica.L
 	if wait > 0 {
 		release = n.held.hold(sender == n.directory.ID, heldKey{stream, req.Id}, func() { l.Cancel(x) })
 	}
-	x.Respond = func(result *fsmpb.Result, err *fsm.Error) {
+	x.Respond = func(result *fsmpb.Result, err *errcode.Error) {
 		release()
 		n.logRequest("receive", sender, req, err)
 		if err != nil {
@@ -182,7 +184,7 @@ func deadline(ctx context.Context, req *clusterpb.Request) time.Time {
 	return d
 }
 
-func failed(err *fsm.Error) *clusterpb.Response {
+func failed(err *errcode.Error) *clusterpb.Response {
 	return &clusterpb.Response{Result: &clusterpb.Response_Failure{Failure: failureOf(err)}}
 }
 
@@ -191,7 +193,7 @@ type LogLimit = transport.LogLimit
 
 // logRequest logs a request on the leader under the request ID of the client: normally at debug
 // level, but louder if the outcome is unknown or the leader is overloaded.
-func (n *Node) logRequest(request, sender string, req *clusterpb.Request, err *fsm.Error) {
+func (n *Node) logRequest(request, sender string, req *clusterpb.Request, err *errcode.Error) {
 	loud := err != nil && (err.Unknown || err.Code == CodeOverloaded)
 	if !loud && !n.log.IsDebug() {
 		return

@@ -12,7 +12,7 @@ import (
 	"github.com/fastqueue/fastqueue/cluster/clusterpb"
 	"github.com/fastqueue/fastqueue/cluster/replica"
 	"github.com/fastqueue/fastqueue/cluster/transport"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -207,7 +207,7 @@ func (n *Node) admitRemote(ctx context.Context, remote net.Addr, key *fsmpb.Join
 }
 
 // refusal returns what the operator of a joining node reads.
-func refusal(err *fsm.Error) string {
+func refusal(err *errcode.Error) string {
 	if err.Cause != nil {
 		return err.Cause.Error()
 	}

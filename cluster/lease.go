@@ -13,6 +13,7 @@ import (
 	"github.com/fastqueue/fastqueue/cluster/clusterpb"
 	"github.com/fastqueue/fastqueue/cluster/replica"
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -123,7 +124,7 @@ func (g *leaseGuard) receiveAgain(
 		}
 		return withDeleted(deleted, again), nil
 	}
-	if e, ok := errors.AsType[*fsm.Error](err); ok && again == nil {
+	if e, ok := errors.AsType[*errcode.Error](err); ok && again == nil {
 		err = orUnknown(e, true) // the return may have failed, too
 	}
 	return again, err

@@ -9,6 +9,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 func TestMemberLimit(t *testing.T) {
@@ -18,7 +19,7 @@ func TestMemberLimit(t *testing.T) {
 		l := c.nodes[0].replica.Load().Leadership()
 		id := func(i int) string { return fmt.Sprintf("m%d-1", i) }
 		members := l.LockConfiguration()
-		for i := range fsm.MaxMembers - 1 { // in addition to n0
+		for i := range limits.MaxMembers - 1 { // in addition to n0
 			if err := members.AddNonvoter(id(i)); err != nil {
 				t.Fatal(err)
 			}
@@ -28,7 +29,7 @@ func TestMemberLimit(t *testing.T) {
 		member := func(name, id string) *fsmpb.Member {
 			return &fsmpb.Member{Name: name, Id: id, ClusterAddress: "x.test:9081", MinLevel: fsm.MinLevel, MaxLevel: fsm.MaxLevel}
 		}
-		if got := c.nodes[0].admissionError(r, member("one-more", "one-more-1")); !strings.Contains(got, fmt.Sprintf("the limit is %d", fsm.MaxMembers)) {
+		if got := c.nodes[0].admissionError(r, member("one-more", "one-more-1")); !strings.Contains(got, fmt.Sprintf("the limit is %d", limits.MaxMembers)) {
 			t.Errorf("one more member: %q", got)
 		}
 		older := member("older", "older-1")

@@ -14,7 +14,9 @@ import (
 
 	"github.com/fastqueue/fastqueue/cluster/clusterpb"
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/access"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 const (
@@ -76,8 +78,8 @@ func (n *Node) admissionError(r *replica.Replica, m *fsmpb.Member) string {
 	}
 	members := r.Members()
 	_, others := splitByName(members, m.Name)
-	if len(others) >= fsm.MaxMembers {
-		return fmt.Sprintf("the cluster has %d members, and the limit is %d; remove one first with: fastqueue cluster remove", len(members), fsm.MaxMembers)
+	if len(others) >= limits.MaxMembers {
+		return fmt.Sprintf("the cluster has %d members, and the limit is %d; remove one first with: fastqueue cluster remove", len(members), limits.MaxMembers)
 	}
 	for _, other := range members {
 		if nameOf(other.ID) != m.Name || other.ID == m.Id {
@@ -235,7 +237,7 @@ func (n *Node) latestAddress(id string) *fsmpb.Member {
 func (n *Node) currentJoinKeys() []*fsmpb.JoinKey {
 	if f := n.FSM(); f != nil {
 		if keys := f.Keys(); keys != nil {
-			return fsm.ValidJoinKeys(keys, n.Now().UnixMilli())
+			return access.ValidJoinKeys(keys, n.Now().UnixMilli())
 		}
 	}
 	n.mu.Lock()

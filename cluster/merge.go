@@ -10,6 +10,7 @@ import (
 	"github.com/fastqueue/fastqueue/cluster/internal/pressure"
 	"github.com/fastqueue/fastqueue/cluster/internal/probe"
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -44,8 +45,8 @@ type part struct {
 // merger has the parts that wait for a command. It needs no timer: the next command of a lane takes
 // all that has gathered in the meantime.
 type merger struct {
-	propose   func([]byte, lane, time.Time, *partDeadlines) ([]*fsmpb.OperationResult, *fsm.Error)
-	explain   func(*fsm.Error) *fsm.Error
+	propose   func([]byte, lane, time.Time, *partDeadlines) ([]*fsmpb.OperationResult, *errcode.Error)
+	explain   func(*errcode.Error) *errcode.Error
 	prober    *probe.Prober
 	isDistant func() bool
 
@@ -115,7 +116,7 @@ func failExpired(parts []part) []part {
 		if now.Before(p.deadline) {
 			left = append(left, p)
 		} else {
-			p.done(nil, false, &fsm.Error{Code: CodeExpired})
+			p.done(nil, false, &errcode.Error{Code: CodeExpired})
 		}
 	}
 	return left
@@ -177,7 +178,7 @@ func (m *merger) proposeCommand(by *fsmpb.Principal, l lane, parts []part, mayPr
 
 // proposeMerged returns the results of a merged command. The sessions of the clients make retries safe, or that of the node if the
 // command is numbered.
-func (n *Node) proposeMerged(command []byte, l lane, deadline time.Time, parts *partDeadlines) ([]*fsmpb.OperationResult, *fsm.Error) {
+func (n *Node) proposeMerged(command []byte, l lane, deadline time.Time, parts *partDeadlines) ([]*fsmpb.OperationResult, *errcode.Error) {
 	ctx, cancel := context.WithDeadline(context.Background(), deadline)
 	defer cancel()
 	if l.patient {
@@ -185,7 +186,7 @@ func (n *Node) proposeMerged(command []byte, l lane, deadline time.Time, parts *
 	}
 	try := parts.guard(n.proposeOnce)
 	var result *fsmpb.Result
-	var err *fsm.Error
+	var err *errcode.Error
 	if l.numbered {
 		result, err = n.retryNumbered(ctx, n.sessions[commandSession], command, false, try, n.pause)
 	} else {
@@ -194,6 +195,6 @@ func (n *Node) proposeMerged(command []byte, l lane, deadline time.Time, parts *
 	if err != nil {
 		return nil, n.explain(err)
 	}
-	rejected, _ := fsm.ErrorOf(result.GetError()).(*fsm.Error)
+	rejected, _ := errcode.Of(result.GetError()).(*errcode.Error)
 	return result.GetMerged().GetResults(), rejected
 }

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/cluster/replica"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -25,20 +25,20 @@ var errPartsChanged = errRefused("a part of the command has timed out")
 // far apart as that commit was long. The command runs until the last deadline. If it ended at the
 // first one, a part with 10 ms left would fail all the others.
 type partDeadlines struct {
-	explain func(*fsm.Error) *fsm.Error
+	explain func(*errcode.Error) *errcode.Error
 
 	mu         sync.Mutex
 	parts      []part // nil after stop
 	timedOut   []bool // for each part
 	timer      *time.Timer
 	attempting bool
-	doubt      bool       // an attempt without a result may have been applied
-	lastError  *fsm.Error // the error of the last attempt
+	doubt      bool           // an attempt without a result may have been applied
+	lastError  *errcode.Error // the error of the last attempt
 }
 
 // watchDeadlines calls done for each part whose deadline passes before stop. The parts must be
 // encoded already, because their owners reuse the memory after done.
-func watchDeadlines(parts []part, explain func(*fsm.Error) *fsm.Error) *partDeadlines {
+func watchDeadlines(parts []part, explain func(*errcode.Error) *errcode.Error) *partDeadlines {
 	d := &partDeadlines{parts: parts, timedOut: make([]bool, len(parts)), explain: explain}
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -82,7 +82,7 @@ func (d *partDeadlines) timeOut() {
 // guard wraps the attempts of the command. Once an attempt may have been applied, the command must
 // stay as it is, because a retry has the same number.
 func (d *partDeadlines) guard(try attempt) attempt {
-	return func(ctx context.Context, command []byte) (*fsmpb.Result, *fsm.Error) {
+	return func(ctx context.Context, command []byte) (*fsmpb.Result, *errcode.Error) {
 		if !d.beginAttempt() {
 			return nil, errPartsChanged
 		}
@@ -101,7 +101,7 @@ func (d *partDeadlines) beginAttempt() bool {
 	return d.attempting
 }
 
-func (d *partDeadlines) attemptFailed(err *fsm.Error) {
+func (d *partDeadlines) attemptFailed(err *errcode.Error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.attempting, d.lastError = false, err

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/cluster/replica"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -31,10 +31,10 @@ func (n *Node) proposeSend(ctx context.Context, c *fsmpb.Command) (*fsmpb.Result
 		return n.publishPace.propose(ctx, c)
 	}
 	var result *fsmpb.OperationResult
-	send, done := c.GetSendMessage(), make(chan *fsm.Error, 1)
+	send, done := c.GetSendMessage(), make(chan *errcode.Error, 1)
 	deadline, _ := ctx.Deadline()
 	operations := &fsmpb.Part{Queue: send.Queue, Operations: []*fsmpb.Operation{{Send: send.Messages[0], IdempotencyKey: send.IdempotencyKey}}}
-	n.Merge(c.Principal, operations, false, deadline, func(results []*fsmpb.OperationResult, _ bool, err *fsm.Error) {
+	n.Merge(c.Principal, operations, false, deadline, func(results []*fsmpb.OperationResult, _ bool, err *errcode.Error) {
 		if err == nil {
 			result = results[0]
 		}
@@ -44,11 +44,11 @@ func (n *Node) proposeSend(ctx context.Context, c *fsmpb.Command) (*fsmpb.Result
 		return nil, err
 	}
 	whole := sendResultOf(result)
-	return whole, fsm.ErrorOf(whole.Error)
+	return whole, errcode.Of(whole.Error)
 }
 
 // awaitPart returns the error of a part, or an unknown outcome if ctx ends first.
-func awaitPart(ctx context.Context, done <-chan *fsm.Error) *fsm.Error {
+func awaitPart(ctx context.Context, done <-chan *errcode.Error) *errcode.Error {
 	select {
 	case err := <-done:
 		return err
@@ -68,9 +68,9 @@ func awaitPart(ctx context.Context, done <-chan *fsm.Error) *fsm.Error {
 func sendResultOf(r *fsmpb.OperationResult) *fsmpb.Result {
 	sent := &fsmpb.SendResult{}
 	switch code := r.Error.GetCode(); {
-	case code == fsm.CodeForbidden, code == fsm.CodeQueueNotFound, code == fsm.CodeKeyReused: // not about the message
+	case code == errcode.Forbidden, code == errcode.QueueNotFound, code == errcode.KeyReused: // not about the message
 		return &fsmpb.Result{Error: r.Error}
-	case code == fsm.CodeQueueFull:
+	case code == errcode.QueueFull:
 		sent.Error = r.Error
 	case code != "" || r.Duplicate:
 		sent.Exceptions = []*fsmpb.SendException{{Duplicate: r.Message, Error: r.Error}}

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -20,7 +21,7 @@ import (
 type partResult struct {
 	results []*fsmpb.OperationResult
 	doubt   bool
-	err     *fsm.Error
+	err     *errcode.Error
 }
 
 // merge passes one operation on the queue q to node i. An empty session is that of a request.
@@ -29,7 +30,7 @@ func (c *testCluster) merge(i int, session string, o *fsmpb.Operation, timeout t
 	o.TimeMs = c.nodes[i].FSM().Now()
 	part := &fsmpb.Part{Session: session, Operations: []*fsmpb.Operation{o}}
 	part.Queue = "q"
-	c.nodes[i].Merge(admin, part, false, time.Now().Add(timeout), func(results []*fsmpb.OperationResult, doubt bool, err *fsm.Error) {
+	c.nodes[i].Merge(admin, part, false, time.Now().Add(timeout), func(results []*fsmpb.OperationResult, doubt bool, err *errcode.Error) {
 		done <- partResult{results, doubt, err}
 	})
 	return done
@@ -143,7 +144,7 @@ func TestMergedSendsKeepTheirDeadlines(t *testing.T) {
 			all.Go(func() {
 				began := time.Now()
 				_, err := c.proposeWithin(1, sendCommand("q", "late"), timeout)
-				e, _ := errors.AsType[*fsm.Error](err)
+				e, _ := errors.AsType[*errcode.Error](err)
 				if took := time.Since(began); e == nil || e.Code != CodeNoLeader || e.Unknown || took != timeout {
 					t.Errorf("a send with a timeout of %s ends after %s with %+v", timeout, took, e)
 				}

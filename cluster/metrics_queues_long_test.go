@@ -8,8 +8,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // TestTaskMetrics checks that the leader counts what tasks do, and that only a running task without progress shows.
@@ -17,7 +17,7 @@ func TestTaskMetrics(t *testing.T) {
 	t.Parallel()
 	virtual(t, "bolt", 2, measured, func(c *virtualCluster) {
 		t := c.t
-		const messages = fsm.MaxBatchEntries
+		const messages = limits.MaxBatchEntries
 		leads := c.leader()
 		leader, follower := c.nodes[leads], c.nodes[1-leads]
 		c.sendDead("q", messages)

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/rights"
 )
 
 func TestEveryNodeHandlesEveryRequest(t *testing.T) {
@@ -39,7 +39,7 @@ func TestNewObjectsWorkOnEveryNode(t *testing.T) {
 		for round := range 300 {
 			user, queue := fmt.Sprintf("user%d", round), fmt.Sprintf("queue%d", round)
 			c.propose(round%3, &fsmpb.Command{Op: &fsmpb.Command_RegisterUser{RegisterUser: &fsmpb.RegisterUser{
-				Name: user, PasswordHash: "h", Can: []*fsmpb.Right{{Verb: fsmpb.Verb_MANAGE, Pattern: fsm.AnyQueue}},
+				Name: user, PasswordHash: "h", Can: []*fsmpb.Right{{Verb: fsmpb.Verb_MANAGE, Pattern: rights.AnyQueue}},
 			}}})
 			found, err := c.nodes[(round+1)%3].Read(ctx, &fsmpb.Query{Op: &fsmpb.Query_GetUser{GetUser: &fsmpb.GetUser{Name: user}}})
 			if err != nil {

@@ -10,8 +10,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 func TestEmptyReceiveNeedsNoLogEntry(t *testing.T) {
@@ -159,7 +160,7 @@ func TestNoWritesWithoutQuorum(t *testing.T) {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()
 		_, err := c.nodes[leader].Propose(ctx, sendCommand("q", "job"))
-		failure, ok := err.(*fsm.Error)
+		failure, ok := err.(*errcode.Error)
 		if !ok || failure.Code != CodeNoLeader || failure.Unknown {
 			t.Errorf("a send without a majority: %v", err)
 		}
@@ -211,7 +212,7 @@ func TestDrainingNodeReceivesReadyMessages(t *testing.T) {
 		defer cancel()
 		via := c.nodes[c.leader()]
 		via.Drain(ctx)
-		result, err := via.Receive(ctx, receiveCommand("q", 1), fsm.MaxWait)
+		result, err := via.Receive(ctx, receiveCommand("q", 1), limits.MaxWait)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -282,7 +283,7 @@ func TestDrainEndsLongPollWithDeletes(t *testing.T) {
 		command.GetReceiveMessage().Delete = []*fsmpb.Receipt{{Queue: first.GetReceive().Queue, Number: d.Number, Delivery: d.Delivery}}
 		second, began := make(chan *fsmpb.Result, 1), time.Now()
 		go func() {
-			result, err := via.Receive(ctx, command, fsm.MaxWait)
+			result, err := via.Receive(ctx, command, limits.MaxWait)
 			if err != nil {
 				t.Error(err)
 			}
@@ -294,7 +295,7 @@ func TestDrainEndsLongPollWithDeletes(t *testing.T) {
 		if len(got.GetDeliveries()) != 0 || len(got.GetDeleteErrors()) != 1 || got.DeleteErrors[0].Code != "" {
 			t.Errorf("received %v", got)
 		}
-		if time.Since(began) >= fsm.MaxWait {
+		if time.Since(began) >= limits.MaxWait {
 			t.Error("the drain did not end the receive")
 		}
 	})

@@ -10,7 +10,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -79,12 +79,12 @@ func TestLeaderLogsRequestID(t *testing.T) {
 		l := c.nodes[leader].replica.Load().Leadership()
 		release, large := l.HoldWrites(), make([]byte, 1<<20)
 		for range 63 { // fill the queue of 64 MiB with commands that expire
-			l.Propose(large, time.Now(), func(*fsmpb.Result, *fsm.Error) {})
+			l.Propose(large, time.Now(), func(*fsmpb.Result, *errcode.Error) {})
 		}
-		l.Propose(large[:len(large)-16<<10], time.Now(), func(*fsmpb.Result, *fsm.Error) {})
+		l.Propose(large[:len(large)-16<<10], time.Now(), func(*fsmpb.Result, *errcode.Error) {})
 		for _, i := range []int{leader, via} {
 			_, err := c.nodes[i].Propose(WithRequestID(ctx, "id-overload-"+name(i)), sendCommand("q", "job"))
-			failure, ok := err.(*fsm.Error)
+			failure, ok := err.(*errcode.Error)
 			if !ok || failure.Code != CodeOverloaded || failure.Unknown {
 				t.Errorf("a send through %s to an overloaded leader: %+v", name(i), err)
 			}
@@ -107,11 +107,11 @@ func TestReadErrorWithoutLeader(t *testing.T) {
 		defer cancel()
 		query := &fsmpb.Query{Op: &fsmpb.Query_GetUser{GetUser: &fsmpb.GetUser{Name: "admin"}}}
 		_, err := c.nodes[leader].Read(ctx, query)
-		if failure, ok := err.(*fsm.Error); !ok || failure.Code != CodeNoLeaderToRead {
+		if failure, ok := err.(*errcode.Error); !ok || failure.Code != CodeNoLeaderToRead {
 			t.Errorf("a read without a leader: %v", err)
 		}
 		_, err = c.nodes[leader].Propose(ctx, sendCommand("q", "job"))
-		if failure, ok := err.(*fsm.Error); !ok || failure.Code != CodeNoLeader {
+		if failure, ok := err.(*errcode.Error); !ok || failure.Code != CodeNoLeader {
 			t.Errorf("a write without a leader: %v", err)
 		}
 		if result, err := c.nodes[leader].ReadStale(query); err != nil || result.GetUser().GetName() != "admin" {

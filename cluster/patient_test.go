@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -33,7 +33,7 @@ func (c *virtualCluster) lastEntry() uint64 { return c.nodes[0].FSM().Position()
 func (c *virtualCluster) deletePatiently(i int, receipt *fsmpb.Receipt) func() time.Duration {
 	took, began := make(chan time.Duration, 1), time.Now()
 	part := &fsmpb.Part{Session: fmt.Sprint("worker-", receipt.Number), Queue: "q", Operations: []*fsmpb.Operation{{Number: 1, TimeMs: c.nodes[i].FSM().Now(), Delete: receipt}}}
-	c.nodes[i].Merge(admin, part, true, began.Add(testDeadline), func(results []*fsmpb.OperationResult, _ bool, err *fsm.Error) {
+	c.nodes[i].Merge(admin, part, true, began.Add(testDeadline), func(results []*fsmpb.OperationResult, _ bool, err *errcode.Error) {
 		if err != nil || results[0].Error != nil {
 			c.t.Errorf("the delete has the result %v, %v", results, err)
 		}

@@ -9,7 +9,9 @@ import (
 	"testing/synctest"
 
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 func (c *testCluster) setFull(full bool) {
@@ -41,7 +43,7 @@ func TestRejectedSendsStayOutOfTheLog(t *testing.T) {
 		},
 		"batch": func(c *virtualCluster, number int) (uint64, *fsmpb.Error) {
 			var messages []*fsmpb.NewMessage
-			for body := range slices.Chunk([]byte(largeBody[:10*fsm.MaxBatchEntries]), 10) {
+			for body := range slices.Chunk([]byte(largeBody[:10*limits.MaxBatchEntries]), 10) {
 				messages = append(messages, sendCommand("q", string(body)).GetSendMessage().Messages[0])
 			}
 			return request(c, number, messages...)
@@ -62,7 +64,7 @@ func TestRejectedSendsStayOutOfTheLog(t *testing.T) {
 			c.setFull(true)
 			written := func(number int) float64 {
 				before := c.nodes[0].must(t, "wal_appended_bytes_total")
-				if _, err := send(c, number); err.GetCode() != fsm.CodeQueueFull || err.Quota != "q" {
+				if _, err := send(c, number); err.GetCode() != errcode.QueueFull || err.Quota != "q" {
 					t.Fatalf("%s: a send gets %v", way, err)
 				}
 				synctest.Wait()

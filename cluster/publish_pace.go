@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -73,7 +74,7 @@ func (p *publishPace) propose(ctx context.Context, c *fsmpb.Command) (*fsmpb.Res
 // rejected write, a worker still holds its job and could lose the lease, so such a part has no pause.
 func (p *publishPace) paced(part *fsmpb.Part, deadline time.Time, done fsm.PartDone) fsm.PartDone {
 	began := time.Now()
-	return func(results []*fsmpb.OperationResult, doubt bool, err *fsm.Error) {
+	return func(results []*fsmpb.OperationResult, doubt bool, err *errcode.Error) {
 		c := &fsmpb.Command{Op: &fsmpb.Command_Merged{Merged: &fsmpb.Merged{Parts: []*fsmpb.Part{part}}}}
 		if err == nil && !slices.ContainsFunc(part.Operations, changesLease) && !slices.ContainsFunc(results, isRejected) {
 			if pause := p.pauseAfter(c, began, deadline); pause > 0 {

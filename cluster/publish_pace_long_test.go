@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -101,7 +102,7 @@ func TestNoLeaseWaitsForAPause(t *testing.T) {
 			time.Sleep(time.Second)
 			began, done := time.Now(), make(chan partResult, 1)
 			part := &fsmpb.Part{Queue: "q", Operations: test.operations}
-			c.nodes[0].Merge(admin, part, false, began.Add(testDeadline), func(results []*fsmpb.OperationResult, doubt bool, err *fsm.Error) {
+			c.nodes[0].Merge(admin, part, false, began.Add(testDeadline), func(results []*fsmpb.OperationResult, doubt bool, err *errcode.Error) {
 				done <- partResult{results, doubt, err}
 			})
 			r := <-done

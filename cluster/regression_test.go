@@ -14,7 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fastqueue/fastqueue/cluster/logstore"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 )
 
 // The first attempt reached a leader, and its response was lost. The outcome stays unknown even if
@@ -42,7 +42,7 @@ func TestReceiveWithLostResponseIsUnknown(t *testing.T) {
 		}
 		c.stop(third)
 		err := <-done
-		if failure, ok := err.(*fsm.Error); !ok || !failure.Unknown {
+		if failure, ok := err.(*errcode.Error); !ok || !failure.Unknown {
 			t.Errorf("the outcome is %v, want unknown", err)
 		}
 		release()

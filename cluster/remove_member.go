@@ -9,7 +9,7 @@ import (
 	"github.com/fastqueue/fastqueue/cluster/replica"
 
 	"github.com/fastqueue/fastqueue/cluster/clusterpb"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 )
 
 // removeMember removes all incarnations of a member from the configuration. It runs on the leader.
@@ -32,7 +32,7 @@ func (n *Node) removeMember(l *replica.Leadership, name string) *clusterpb.Respo
 	if slices.ContainsFunc(leaving, func(m replica.Member) bool { return m.ID == n.directory.ID }) {
 		target, _ := n.transferTarget(ctx, r)
 		if target == "" {
-			return failed(&fsm.Error{Code: CodeNoOtherVoter})
+			return failed(&errcode.Error{Code: CodeNoOtherVoter})
 		}
 		if err := l.TransferTo(ctx, target, nameOf(target)); err != nil {
 			return failed(err)
@@ -48,7 +48,7 @@ func (n *Node) removeMember(l *replica.Leadership, name string) *clusterpb.Respo
 			return failed(err)
 		}
 	}
-	err := removeAll(leaving, func(id string) *fsm.Error {
+	err := removeAll(leaving, func(id string) *errcode.Error {
 		n.log.Info("removing a member", "id", id)
 		n.config.step("remove")
 		return c.Remove(id)
@@ -70,7 +70,7 @@ func membersUp(v View) map[string]bool {
 
 // removeAll removes the incarnations of a member. If one is removed and the next one fails, the
 // outcome is unknown.
-func removeAll(leaving []replica.Member, remove func(id string) *fsm.Error) *fsm.Error {
+func removeAll(leaving []replica.Member, remove func(id string) *errcode.Error) *errcode.Error {
 	for i, m := range leaving {
 		err := remove(m.ID)
 		switch {
@@ -96,7 +96,7 @@ func splitByName(members []replica.Member, name string) (leaving, staying []repl
 }
 
 // removalRisk returns an error if the remaining voters would have no quorum. Non-voters can always be removed.
-func removalRisk(name string, leaving, staying []replica.Member, up map[string]bool) *fsm.Error {
+func removalRisk(name string, leaving, staying []replica.Member, up map[string]bool) *errcode.Error {
 	isVoter := func(m replica.Member) bool { return m.Voter }
 	if !slices.ContainsFunc(leaving, isVoter) {
 		return nil
@@ -112,20 +112,20 @@ func removalRisk(name string, leaving, staying []replica.Member, up map[string]b
 		}
 	}
 	if voters == 0 {
-		return &fsm.Error{Code: CodeOnlyVoter, Names: []string{name}}
+		return &errcode.Error{Code: CodeOnlyVoter, Names: []string{name}}
 	}
 	needed, responding := voters/2+1, voters-(len(down)-1)
 	if responding >= needed {
 		return nil
 	}
-	return &fsm.Error{Code: CodeVotersDown, Names: down, Count: uint64(responding), Limit: uint64(needed)}
+	return &errcode.Error{Code: CodeVotersDown, Names: down, Count: uint64(responding), Limit: uint64(needed)}
 }
 
-func errNoMember(name string, members []replica.Member) *fsm.Error {
+func errNoMember(name string, members []replica.Member) *errcode.Error {
 	var names []string
 	for _, m := range members {
 		names = append(names, nameOf(m.ID))
 	}
 	slices.Sort(names)
-	return &fsm.Error{Code: CodeNoSuchMember, Names: append([]string{name}, slices.Compact(names)...)}
+	return &errcode.Error{Code: CodeNoSuchMember, Names: append([]string{name}, slices.Compact(names)...)}
 }

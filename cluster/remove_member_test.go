@@ -11,7 +11,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/cluster/clusterpb"
 	"github.com/fastqueue/fastqueue/cluster/replica"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -60,7 +60,7 @@ func TestRemovingMembers(t *testing.T) {
 		ctx, cancel := context.WithTimeout(context.Background(), testDeadline)
 		defer cancel()
 		code := func(err error) string {
-			if e, ok := errors.AsType[*fsm.Error](err); ok {
+			if e, ok := errors.AsType[*errcode.Error](err); ok {
 				return e.PublicCode()
 			}
 			return ""
@@ -184,7 +184,7 @@ func TestConcurrentRemovalsKeepQuorum(t *testing.T) {
 		if errs[0] == nil {
 			errs[0], errs[1] = errs[1], errs[0]
 		}
-		if e, ok := errors.AsType[*fsm.Error](errs[0]); !ok || e.PublicCode() != CodeMajorityAtRisk || errs[1] != nil {
+		if e, ok := errors.AsType[*errcode.Error](errs[0]); !ok || e.PublicCode() != CodeMajorityAtRisk || errs[1] != nil {
 			t.Errorf("the removals answer %v and %v; one has to be refused", errs[0], errs[1])
 		}
 		c.send(leader, "q", "job")
@@ -214,7 +214,7 @@ func TestRemovedMemberIsNotAddedAgain(t *testing.T) {
 func TestPartialRemovalIsUnknown(t *testing.T) {
 	leaving := []replica.Member{{ID: "a-1"}, {ID: "a-2"}}
 	for failing, unknown := range map[string]bool{"a-1": false, "a-2": true} {
-		err := removeAll(leaving, func(id string) *fsm.Error {
+		err := removeAll(leaving, func(id string) *errcode.Error {
 			if id == failing {
 				return replica.NotLeader("it has lost the leadership")
 			}
@@ -236,7 +236,7 @@ func TestRemovalDoesNotCountStoppingMember(t *testing.T) {
 		ctx, cancel := context.WithTimeout(context.Background(), testDeadline)
 		defer cancel()
 		err := c.nodes[leader].RemoveMember(ctx, name(other))
-		if e, ok := errors.AsType[*fsm.Error](err); !ok || e.Code != CodeVotersDown || !slices.Contains(e.Names, name(stopping)) {
+		if e, ok := errors.AsType[*errcode.Error](err); !ok || e.Code != CodeVotersDown || !slices.Contains(e.Names, name(stopping)) {
 			t.Errorf("a removal that leaves the leader and a node that is about to stop: %v", err)
 		}
 	})

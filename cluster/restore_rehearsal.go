@@ -9,6 +9,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/memory"
+	"github.com/fastqueue/fastqueue/fsm/query"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
@@ -28,7 +29,7 @@ type Rehearsal struct {
 }
 
 // rehearse works on a copy of the closed state in the data directory dir.
-func rehearse(dir string, limit memory.Limit) (Rehearsal, []fsm.Overdue) {
+func rehearse(dir string, limit memory.Limit) (Rehearsal, []query.Overdue) {
 	overdue, after, err := rehearseCopy(filepath.Join(dir, stateDir), filepath.Join(dir, restoreDir, "rehearsal"), limit)
 	if crash, ok := errors.AsType[*fsm.EntryError](err); ok {
 		return Rehearsal{Crash: crash, After: after}, overdue
@@ -39,7 +40,7 @@ func rehearse(dir string, limit memory.Limit) (Rehearsal, []fsm.Overdue) {
 	return Rehearsal{Unfinished: err}, overdue
 }
 
-func rehearseCopy(state, work string, limit memory.Limit) (overdue []fsm.Overdue, after time.Duration, err error) {
+func rehearseCopy(state, work string, limit memory.Limit) (overdue []query.Overdue, after time.Duration, err error) {
 	if err := store.Borrow(state, work); err != nil {
 		return nil, 0, fmt.Errorf("copy the state: %w", err)
 	}

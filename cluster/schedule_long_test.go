@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // TestSchedulesSurviveLeaderCrashes crashes the leader around the planned times. For each of them, every schedule must send exactly
@@ -94,7 +94,7 @@ func (c *virtualCluster) wantFired(schedules, times int) {
 			c.t.Errorf("the schedule %d has sent %d messages, want %d", i, got, times)
 		}
 	}
-	if len(received.Deliveries) == fsm.MaxReceive {
+	if len(received.Deliveries) == limits.MaxReceive {
 		c.t.Error("there may be more messages")
 	}
 }

@@ -11,8 +11,9 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // Sessions of a member. Long polls have their own session: the state keeps all results after the
@@ -26,7 +27,7 @@ const (
 // stores the result of each number. The session registers on its first use, and again if the state
 // has deleted it.
 type session struct {
-	register func(context.Context) (epoch uint64, err *fsm.Error)
+	register func(context.Context) (epoch uint64, err *errcode.Error)
 
 	registering chan struct{} // holds a token during a registration
 
@@ -39,19 +40,19 @@ type session struct {
 // ticket is the number of one command.
 type ticket struct{ epoch, number, lowestOpen uint64 }
 
-func newSession(register func(context.Context) (uint64, *fsm.Error)) *session {
+func newSession(register func(context.Context) (uint64, *errcode.Error)) *session {
 	return &session{register: register, registering: make(chan struct{}, 1), lowest: 1}
 }
 
 // newSessions returns the sessions of this process.
-func (n *Node) newSessions() (sessions [fsm.MaxSessionsPerMember]*session) {
+func (n *Node) newSessions() (sessions [limits.MaxSessionsPerMember]*session) {
 	nonce := rand.Text()
 	for lane := range sessions {
-		sessions[lane] = newSession(func(ctx context.Context) (uint64, *fsm.Error) {
+		sessions[lane] = newSession(func(ctx context.Context) (uint64, *errcode.Error) {
 			c := &fsmpb.Command{Op: &fsmpb.Command_RegisterSession{
 				RegisterSession: &fsmpb.RegisterSession{Member: n.ID(), Index: uint32(lane), Nonce: nonce},
 			}}
-			result, err := n.retry(ctx, c, func(ctx context.Context, command []byte) (*fsmpb.Result, *fsm.Error) {
+			result, err := n.retry(ctx, c, func(ctx context.Context, command []byte) (*fsmpb.Result, *errcode.Error) {
 				result, err := n.proposeOnce(ctx, command)
 				if err == nil && result.Error != nil { // the state does not know this member yet
 					err = replica.NotLeader("the state does not know this member yet")
@@ -66,7 +67,7 @@ func (n *Node) newSessions() (sessions [fsm.MaxSessionsPerMember]*session) {
 
 // begin returns a number for a command. The number is open until end. begin waits until the session
 // is registered.
-func (s *session) begin(ctx context.Context) (ticket, *fsm.Error) {
+func (s *session) begin(ctx context.Context) (ticket, *errcode.Error) {
 	for {
 		if t, ok := s.next(); ok {
 			return t, nil
@@ -85,7 +86,7 @@ func (s *session) begin(ctx context.Context) (ticket, *fsm.Error) {
 }
 
 // ensureRegistered must not run concurrently.
-func (s *session) ensureRegistered(ctx context.Context) *fsm.Error {
+func (s *session) ensureRegistered(ctx context.Context) *errcode.Error {
 	s.mu.Lock()
 	registered := s.epoch != 0
 	s.mu.Unlock()
@@ -166,11 +167,11 @@ func isIdempotent(c *fsmpb.Command) bool {
 }
 
 // attempt sends an encoded command once.
-type attempt func(ctx context.Context, command []byte) (*fsmpb.Result, *fsm.Error)
+type attempt func(ctx context.Context, command []byte) (*fsmpb.Result, *errcode.Error)
 
 // retry applies an idempotent command. It retries until there is a result, a permanent error, or
 // mayRetry returns false.
-func (n *Node) retry(ctx context.Context, c *fsmpb.Command, try attempt, mayRetry func(context.Context) bool) (*fsmpb.Result, *fsm.Error) {
+func (n *Node) retry(ctx context.Context, c *fsmpb.Command, try attempt, mayRetry func(context.Context) bool) (*fsmpb.Result, *errcode.Error) {
 	data, err := encodeCommand(c)
 	if err != nil {
 		return nil, err
@@ -178,7 +179,7 @@ func (n *Node) retry(ctx context.Context, c *fsmpb.Command, try attempt, mayRetr
 	return n.retryUntilAnswered(ctx, data, try, mayRetry)
 }
 
-func encodeCommand(c *fsmpb.Command) ([]byte, *fsm.Error) {
+func encodeCommand(c *fsmpb.Command) ([]byte, *errcode.Error) {
 	data, err := proto.Marshal(c)
 	if err != nil {
 		return nil, errRefused(fmt.Sprintf("encode command: %v", err))
@@ -189,7 +190,7 @@ func encodeCommand(c *fsmpb.Command) ([]byte, *fsm.Error) {
 // retryInSession applies a command that must not be applied twice. All attempts have the same
 // number. If the state no longer knows whether an earlier attempt was applied, the outcome is
 // unknown. If tolerant is set, the command is sent with a new number instead.
-func (n *Node) retryInSession(ctx context.Context, s *session, c *fsmpb.Command, tolerant bool, try attempt, mayRetry func(context.Context) bool) (*fsmpb.Result, *fsm.Error) {
+func (n *Node) retryInSession(ctx context.Context, s *session, c *fsmpb.Command, tolerant bool, try attempt, mayRetry func(context.Context) bool) (*fsmpb.Result, *errcode.Error) {
 	data, err := encodeCommand(c)
 	if err != nil {
 		return nil, err
@@ -198,7 +199,7 @@ func (n *Node) retryInSession(ctx context.Context, s *session, c *fsmpb.Command,
 }
 
 // retryNumbered is retryInSession for an encoded command.
-func (n *Node) retryNumbered(ctx context.Context, s *session, data []byte, tolerant bool, try attempt, mayRetry func(context.Context) bool) (*fsmpb.Result, *fsm.Error) {
+func (n *Node) retryNumbered(ctx context.Context, s *session, data []byte, tolerant bool, try attempt, mayRetry func(context.Context) bool) (*fsmpb.Result, *errcode.Error) {
 	unknown := false
 	for {
 		t, err := s.begin(ctx)
@@ -206,7 +207,7 @@ func (n *Node) retryNumbered(ctx context.Context, s *session, data []byte, toler
 			return nil, orUnknown(err, unknown)
 		}
 		tries := 0
-		result, err := n.retryUntilAnswered(ctx, t.numbered(data), func(ctx context.Context, command []byte) (*fsmpb.Result, *fsm.Error) {
+		result, err := n.retryUntilAnswered(ctx, t.numbered(data), func(ctx context.Context, command []byte) (*fsmpb.Result, *errcode.Error) {
 			tries++
 			result, err := try(ctx, command)
 			unknown = unknown || err != nil && err.Unknown
@@ -219,18 +220,18 @@ func (n *Node) retryNumbered(ctx context.Context, s *session, data []byte, toler
 		switch code := result.GetError().GetCode(); {
 		case err != nil:
 			return nil, orUnknown(err, unknown)
-		case code != fsm.CodeStale && code != fsm.CodeNoSession:
+		case code != errcode.Stale && code != errcode.NoSession:
 			return result, nil
 		case unknown && !tolerant:
 			return nil, replica.OutcomeUnknown("an earlier attempt may have been applied, and the cluster no longer has its result")
-		case code == fsm.CodeNoSession:
+		case code == errcode.NoSession:
 			s.expire(t)
 		}
 	}
 }
 
 // retryUntilAnswered retries a command that was not proposed or whose outcome is unknown.
-func (n *Node) retryUntilAnswered(ctx context.Context, command []byte, try attempt, mayRetry func(context.Context) bool) (*fsmpb.Result, *fsm.Error) {
+func (n *Node) retryUntilAnswered(ctx context.Context, command []byte, try attempt, mayRetry func(context.Context) bool) (*fsmpb.Result, *errcode.Error) {
 	unknown := false
 	for {
 		result, err := try(ctx, command)
@@ -248,7 +249,7 @@ func (n *Node) retryUntilAnswered(ctx context.Context, command []byte, try attem
 }
 
 // proposeOnce sends a command to the leader once.
-func (n *Node) proposeOnce(ctx context.Context, command []byte) (*fsmpb.Result, *fsm.Error) {
+func (n *Node) proposeOnce(ctx context.Context, command []byte) (*fsmpb.Result, *errcode.Error) {
 	resp, err := n.request(ctx, proposeRequest(command))
 	n.writes.note(err)
 	return resp.GetPropose(), err

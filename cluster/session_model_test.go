@@ -15,7 +15,9 @@ import (
 
 	"github.com/fastqueue/fastqueue/cluster/replica"
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // repeatModel is a small model of a cluster that tests "one effect per request". Copies of commands
@@ -75,7 +77,7 @@ func (m *repeatModel) append(command []byte) *fsmpb.Result {
 	case 1: // or behind, which must not turn back the time of the state
 		m.now -= 30_000
 	case 2: // stored results expire in the meantime
-		m.now += fsm.ResultLifetime.Milliseconds() + 1
+		m.now += limits.ResultLifetime.Milliseconds() + 1
 	}
 	l := &raft.Log{Index: uint64(len(m.logs) + 1), Term: 1, Type: raft.LogCommand, Data: encode(&fsmpb.Entry{NowMs: m.now, Commands: [][]byte{command}})}
 	m.logs = append(m.logs, l)
@@ -101,7 +103,7 @@ func (m *repeatModel) restartMember(member *modelMember) {
 	n := &Node{config: Config{}.withDefaults(), directory: directory{ID: member.id}}
 	nonce := fmt.Sprint(m.random.Uint64())
 	for lane := range n.sessions {
-		n.sessions[lane] = newSession(func(ctx context.Context) (uint64, *fsm.Error) {
+		n.sessions[lane] = newSession(func(ctx context.Context) (uint64, *errcode.Error) {
 			command := &fsmpb.Command{Op: &fsmpb.Command_RegisterSession{
 				RegisterSession: &fsmpb.RegisterSession{Member: member.id, Index: uint32(lane), Nonce: nonce},
 			}}
@@ -122,7 +124,7 @@ func soon(ctx context.Context) bool {
 }
 
 // try sends one request to a leader and simulates the possible faults.
-func (m *repeatModel) try(ctx context.Context, command []byte) (*fsmpb.Result, *fsm.Error) {
+func (m *repeatModel) try(ctx context.Context, command []byte) (*fsmpb.Result, *errcode.Error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.random.IntN(40) == 0 {

@@ -8,13 +8,13 @@ import (
 
 	"github.com/fastqueue/fastqueue/cluster/replica"
 	"github.com/fastqueue/fastqueue/cluster/transport"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 )
 
 // The registration of a session may have an unknown outcome. A command that waits for it was
 // certainly not sent.
 func TestCommandWithoutSessionIsNotApplied(t *testing.T) {
-	s := newSession(func(context.Context) (uint64, *fsm.Error) {
+	s := newSession(func(context.Context) (uint64, *errcode.Error) {
 		return 0, replica.OutcomeUnknown("the leader did not respond")
 	})
 	if _, err := s.begin(t.Context()); err == nil || err.Unknown || err.Code != codeNotLeader {

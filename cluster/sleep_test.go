@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/auth"
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // While a machine sleeps, its wall clock continues, but Go's monotonic clock, which all timers use,
@@ -35,7 +35,7 @@ func TestLoginsAndDelaysWorkAfterSleep(t *testing.T) {
 			}
 			f, key := login.GetFamily(), auth.Key{ID: "k", Secret: make([]byte, 32)}
 			claims := auth.Claims{Name: f.UserName, User: f.User, Version: f.UserVersion, Family: f.Id, Generation: f.Generation}
-			token, failed := auth.SignAccess(key, claims, f.RotatedMs, fsm.AccessTokenLife) // as httpd does
+			token, failed := auth.SignAccess(key, claims, f.RotatedMs, limits.AccessTokenLife) // as httpd does
 			if failed != nil {
 				t.Fatal(failed)
 			}

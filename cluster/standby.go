@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/cluster/replica"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -49,7 +49,7 @@ func (n *Node) roleError(r *replica.Replica, m *fsmpb.Member) string {
 }
 
 // removeFormerStandby removes the non-voters with the name of a new standby. admissionError has found them down.
-func (n *Node) removeFormerStandby(c *replica.Configuration, m *fsmpb.Member) *fsm.Error {
+func (n *Node) removeFormerStandby(c *replica.Configuration, m *fsmpb.Member) *errcode.Error {
 	for _, old := range c.Members {
 		if old.Voter || old.ID == m.Id || nameOf(old.ID) != m.Name {
 			continue

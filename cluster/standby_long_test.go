@@ -17,7 +17,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/cluster/archive"
 	"github.com/fastqueue/fastqueue/cluster/backup"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 )
 
 // checkStopped returns what a restore finds in the directory of a stopped node.
@@ -51,7 +51,7 @@ func TestStandbyNeverVotesOrLeads(t *testing.T) {
 			t.Errorf("the standby is not ready because of %q", reasons)
 		}
 		_, err := c.nodes[1].TransferLeadership(t.Context(), name(standby))
-		if e, _ := errors.AsType[*fsm.Error](err); e == nil || e.Code != CodeTargetStandby {
+		if e, _ := errors.AsType[*errcode.Error](err); e == nil || e.Code != CodeTargetStandby {
 			t.Errorf("a transfer to the standby: %v", err)
 		}
 		for i := range standby {

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 )
 
 func (c *virtualCluster) backUp(i int) error {
@@ -41,7 +41,7 @@ func TestDamageFailsTheBackupAndMovesTheLeadership(t *testing.T) {
 			}
 			ctx := context.Background()
 			_, err := c.nodes[1].TransferLeadership(ctx, name(0))
-			if e, ok := errors.AsType[*fsm.Error](err); !ok || e.Code != CodeTargetDamaged {
+			if e, ok := errors.AsType[*errcode.Error](err); !ok || e.Code != CodeTargetDamaged {
 				c.t.Errorf("an operator's transfer to the damaged node: %v", err)
 			}
 			leadership := c.nodes[c.leader()].replica.Load().Leadership()

@@ -4,7 +4,7 @@ import (
 	"context"
 	"testing"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -27,7 +27,7 @@ func (c *testCluster) operate(o *fsmpb.Operation) error {
 	if r.err != nil {
 		return r.err
 	}
-	return fsm.ErrorOf(r.results[0].Error)
+	return errcode.Of(r.results[0].Error)
 }
 
 // signalWays returns a function for each way on which a signal can reach the log.
@@ -81,7 +81,7 @@ func TestLowDisksRejectSignalsButNoSteps(t *testing.T) {
 		eventually(c.t, "sends to be rejected", func() bool { return c.nodes[c.leader()].sendsRejected.Load() })
 		job := c.nextJob(0)
 		for way, signal := range c.signalWays(job.GetNumber()) {
-			if err := signal(); !fsm.HasCode(err, CodeDiskLow) {
+			if err := signal(); !errcode.Has(err, CodeDiskLow) {
 				c.t.Errorf("a signal as a %s: %v", way, err)
 			}
 		}

@@ -9,8 +9,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // TestTaskContinuesAfterLeaderCrashes returns many dead letters as a task while the leader crashes twice.
@@ -54,9 +54,9 @@ func (c *virtualCluster) sendDead(queue string, messages int) {
 	c.propose(0, &fsmpb.Command{Op: &fsmpb.Command_CreateQueue{CreateQueue: &fsmpb.CreateQueue{
 		Name: queue, Settings: &fsmpb.QueueSettings{MaxLength: 1_000_000, VisibilityTimeoutS: 30},
 	}}})
-	for sent := 0; sent < messages; sent += fsm.MaxBatchEntries {
+	for sent := 0; sent < messages; sent += limits.MaxBatchEntries {
 		send := sendCommand(queue, "job")
-		for range fsm.MaxBatchEntries - 1 {
+		for range limits.MaxBatchEntries - 1 {
 			send.GetSendMessage().Messages = append(send.GetSendMessage().Messages, send.GetSendMessage().Messages[0])
 		}
 		c.propose(0, send)
@@ -73,7 +73,7 @@ func (c *virtualCluster) sendDead(queue string, messages int) {
 func (c *virtualCluster) receiveAll(queue string) *fsmpb.ReceiveResult {
 	c.t.Helper()
 	return c.propose(0, &fsmpb.Command{Op: &fsmpb.Command_ReceiveMessage{
-		ReceiveMessage: &fsmpb.ReceiveMessage{Queue: queue, Max: fsm.MaxReceive, VisibilityTimeoutS: proto.Uint32(3_600)},
+		ReceiveMessage: &fsmpb.ReceiveMessage{Queue: queue, Max: limits.MaxReceive, VisibilityTimeoutS: proto.Uint32(3_600)},
 	}}).GetReceive()
 }
 
@@ -95,7 +95,7 @@ func (c *virtualCluster) wantReturnedOnce(queue string, messages int) {
 
 // task returns a task from the state of a node.
 func (c *virtualCluster) task(i int, id uint64) *fsmpb.Task {
-	all := c.nodes[i].FSM().Query(&fsmpb.Query{Principal: admin, Op: &fsmpb.Query_ListTasks{ListTasks: &fsmpb.ListTasks{Limit: fsm.MaxTasks}}})
+	all := c.nodes[i].FSM().Query(&fsmpb.Query{Principal: admin, Op: &fsmpb.Query_ListTasks{ListTasks: &fsmpb.ListTasks{Limit: limits.MaxTasks}}})
 	for _, t := range all.GetTasks().GetTasks() {
 		if t.Id == id {
 			return t

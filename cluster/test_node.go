@@ -9,6 +9,7 @@ import (
 	"github.com/fastqueue/fastqueue/cluster/clusterpb"
 	"github.com/fastqueue/fastqueue/cluster/replica"
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -50,7 +51,7 @@ func (n *TestNode) Merge(
 			o.TimeMs += n.Skipped().Milliseconds()
 		}
 	}
-	n.Node.Merge(by, part, patient, deadline, func(r []*fsmpb.OperationResult, doubt bool, err *fsm.Error) {
+	n.Node.Merge(by, part, patient, deadline, func(r []*fsmpb.OperationResult, doubt bool, err *errcode.Error) {
 		n.writing.RUnlock()
 		done(r, doubt, err)
 	})
@@ -63,15 +64,15 @@ func (n *TestNode) Merge(
 // three days, however long the steps between them take.
 func (n *TestNode) Advance(ctx context.Context, total time.Duration, expected []string) error {
 	if n == nil || len(n.members()) != 1 {
-		return &fsm.Error{Code: CodeNoTestClock}
+		return &errcode.Error{Code: CodeNoTestClock}
 	}
 	if !n.advancing.TryLock() {
-		return &fsm.Error{Code: CodeAdvanceRunning}
+		return &errcode.Error{Code: CodeAdvanceRunning}
 	}
 	defer n.advancing.Unlock()
 	r, before := n.replica.Load(), n.Skipped()
 	if r == nil || r.Leadership() == nil {
-		return &fsm.Error{Code: CodeNoLeader}
+		return &errcode.Error{Code: CodeNoLeader}
 	}
 	watch := workWatch{state: r.FSM(), workers: &n.workers, expected: expected,
 		began: time.Now(), served: map[string]time.Time{}}
@@ -97,7 +98,7 @@ func (n *TestNode) Advance(ctx context.Context, total time.Duration, expected []
 		obstacle = "there are too many timers or writes. Advance less, pause frequent schedules"
 	}
 	moved := n.Skipped() - before
-	return &fsm.Error{Code: CodeAdvanceTimeout, Unknown: moved > 0, Detail: fmt.Sprintf(
+	return &errcode.Error{Code: CodeAdvanceTimeout, Unknown: moved > 0, Detail: fmt.Sprintf(
 		"After %s, the clock has advanced by %s of %s, because %s, or raise the timeout.",
 		time.Since(watch.began).Round(time.Second), moved.Round(time.Second), total, obstacle)}
 }

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // readyAfter returns how long it takes until a queue has a ready message, as the current leader
@@ -71,10 +71,10 @@ func TestLongPollEndsOnTime(t *testing.T) {
 			case "another node is lost":
 				time.AfterFunc(5*time.Second, func() { c.crash((leader + 2) % 3) })
 			}
-			if got := c.receive(via, "q", 1, fsm.MaxWait); len(got) != 0 {
+			if got := c.receive(via, "q", 1, limits.MaxWait); len(got) != 0 {
 				c.t.Errorf("%s: received %q", what, got)
 			}
-			between(c.t, what+": the poll ends", time.Since(began), fsm.MaxWait-time.Millisecond, fsm.MaxWait+50*time.Millisecond)
+			between(c.t, what+": the poll ends", time.Since(began), limits.MaxWait-time.Millisecond, limits.MaxWait+50*time.Millisecond)
 		})
 	}
 }

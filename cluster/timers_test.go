@@ -7,8 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // between fails the test unless a duration is at least low and less than high.
@@ -27,7 +28,7 @@ func TestNextLeaderWakesLongPoll(t *testing.T) {
 		leader := c.leader()
 		via := (leader + 1) % 3
 		received := make(chan []string, 1)
-		go func() { received <- c.receive(via, "q", 1, fsm.MaxWait) }()
+		go func() { received <- c.receive(via, "q", 1, limits.MaxWait) }()
 		time.Sleep(time.Second)
 		c.crash(leader)
 		next := c.leader()
@@ -63,7 +64,7 @@ func TestRequestsWithoutLeaderEndInTime(t *testing.T) {
 				return err
 			}, 7 * time.Second, 7*time.Second + retryPause},
 			"a poll": {func(ctx context.Context) error {
-				_, err := c.nodes[0].Receive(ctx, receiveCommand("q", 1), fsm.MaxWait)
+				_, err := c.nodes[0].Receive(ctx, receiveCommand("q", 1), limits.MaxWait)
 				return err
 			}, leaderWait, leaderWait + 2*retryPause},
 		} {
@@ -71,7 +72,7 @@ func TestRequestsWithoutLeaderEndInTime(t *testing.T) {
 			began := time.Now()
 			err := test.ask(ctx)
 			between(c.t, what+" ends", time.Since(began), test.low, test.high)
-			var failure *fsm.Error
+			var failure *errcode.Error
 			if !errors.As(err, &failure) || failure.PublicCode() != CodeNoLeader || failure.Unknown {
 				c.t.Errorf("%s: %v", what, err)
 			}
@@ -105,7 +106,7 @@ func TestSendContinuesWithNextLeader(t *testing.T) {
 func (c *virtualCluster) poll(via int) <-chan *fsmpb.Result {
 	result := make(chan *fsmpb.Result, 1)
 	go func() {
-		r, err := c.nodes[via].Receive(context.Background(), receiveCommand("q", 1), fsm.MaxWait)
+		r, err := c.nodes[via].Receive(context.Background(), receiveCommand("q", 1), limits.MaxWait)
 		if err != nil {
 			c.t.Error(err)
 		}

@@ -10,7 +10,7 @@ import (
 	"github.com/fastqueue/fastqueue/cluster/replica"
 
 	"github.com/fastqueue/fastqueue/cluster/clusterpb"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 )
 
 // transferTimeout includes waiting for the commands in flight.
@@ -36,7 +36,7 @@ func (n *Node) transfer(l *replica.Leadership, name string) *clusterpb.Response 
 		return failed(replica.NotLeader("this node is no longer the leader"))
 	}
 	if leader == "" || name != "" && leader != name || name == "" && leader == n.directory.Name {
-		return failed(&fsm.Error{ // the target may still become the leader
+		return failed(&errcode.Error{ // the target may still become the leader
 			Code: replica.CodeTransferUnknown, Unknown: true, Names: []string{cmp.Or(name, "another member")},
 			Cause: errors.New("the leader is now " + cmp.Or(leader, "unknown")),
 		})
@@ -46,10 +46,10 @@ func (n *Node) transfer(l *replica.Leadership, name string) *clusterpb.Response 
 
 // findTarget returns the ID of the voter with this name, or of the most up-to-date voter. It fails
 // if that voter cannot lead now.
-func (n *Node) findTarget(ctx context.Context, r *replica.Replica, name string) (id string, err *fsm.Error) {
+func (n *Node) findTarget(ctx context.Context, r *replica.Replica, name string) (id string, err *errcode.Error) {
 	if name == "" {
 		if id, _ = n.transferTarget(ctx, r); id == "" {
-			return "", &fsm.Error{Code: CodeNoOtherVoter}
+			return "", &errcode.Error{Code: CodeNoOtherVoter}
 		}
 		return id, nil
 	}
@@ -60,20 +60,20 @@ func (n *Node) findTarget(ctx context.Context, r *replica.Replica, name string) 
 	}
 	i := slices.IndexFunc(named, func(m replica.Member) bool { return m.Voter })
 	if i < 0 && n.isStandby(named[0]) {
-		return "", &fsm.Error{Code: CodeTargetStandby, Names: []string{name}}
+		return "", &errcode.Error{Code: CodeTargetStandby, Names: []string{name}}
 	}
 	if i < 0 {
-		return "", &fsm.Error{Code: CodeTargetNotVoter, Names: []string{name}}
+		return "", &errcode.Error{Code: CodeTargetNotVoter, Names: []string{name}}
 	}
 	switch s := n.ask(ctx, named[i].ID); {
 	case s == nil:
-		return "", &fsm.Error{Code: CodeTargetDown, Names: []string{name}}
+		return "", &errcode.Error{Code: CodeTargetDown, Names: []string{name}}
 	case s.Draining:
-		return "", &fsm.Error{Code: CodeTargetStopping, Names: []string{name}}
+		return "", &errcode.Error{Code: CodeTargetStopping, Names: []string{name}}
 	case s.DiskLow: // it would transfer the leadership again
-		return "", &fsm.Error{Code: CodeTargetDiskLow, Names: []string{name}, Count: s.DiskFree >> 20, Limit: s.DiskReserve >> 20}
+		return "", &errcode.Error{Code: CodeTargetDiskLow, Names: []string{name}, Count: s.DiskFree >> 20, Limit: s.DiskReserve >> 20}
 	case s.Damaged:
-		return "", &fsm.Error{Code: CodeTargetDamaged, Names: []string{name}}
+		return "", &errcode.Error{Code: CodeTargetDamaged, Names: []string{name}}
 	}
 	return named[i].ID, nil
 }

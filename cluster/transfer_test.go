@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 )
 
 func TestLeadershipTransferToChosenNode(t *testing.T) {
@@ -48,13 +48,13 @@ func TestLeadershipTransferToChosenNode(t *testing.T) {
 		c.stop(down)
 		for target, want := range map[string]string{"nobody": CodeMemberNotFound, name(down): CodeMajorityAtRisk} {
 			_, err := c.nodes[present].TransferLeadership(ctx, target)
-			if e, ok := errors.AsType[*fsm.Error](err); !ok || e.PublicCode() != want || e.Unknown || e.Names[0] != target {
+			if e, ok := errors.AsType[*errcode.Error](err); !ok || e.PublicCode() != want || e.Unknown || e.Names[0] != target {
 				t.Errorf("to %s: %v", target, err)
 			}
 		}
 		c.stop((present + 2) % 3)
 		_, err = c.nodes[present].TransferLeadership(ctx, "")
-		if e, ok := errors.AsType[*fsm.Error](err); !ok || e.PublicCode() != CodeMajorityAtRisk && e.Code != CodeNoLeader {
+		if e, ok := errors.AsType[*errcode.Error](err); !ok || e.PublicCode() != CodeMajorityAtRisk && e.Code != CodeNoLeader {
 			t.Errorf("with nobody to take over: %v", err)
 		}
 	})
@@ -86,7 +86,7 @@ func TestSendsSucceedDuringTransfer(t *testing.T) {
 		eventually(t, "sends to go on", func() bool { return sent.Load() > seen+50 })
 		eventually(t, "a transfer", func() bool {
 			_, err := c.nodes[0].TransferLeadership(ctx, "")
-			if fsm.HasCode(err, CodeMajorityAtRisk) {
+			if errcode.Has(err, CodeMajorityAtRisk) {
 				return false // the other nodes are busy and have not reported to the leader
 			}
 			if err != nil {

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 )
 
 // Free bytes of testDisks, whose reserve is 5 GiB. tight is below half of it.
@@ -49,7 +49,7 @@ func TestFinishedJobsAreTrimmedWhileMostDisksAreLow(t *testing.T) {
 				c.t.Errorf("%s has %d of 100 jobs after one trim", name(i), left)
 			}
 		}
-		c.wantResponse(fsm.CodeMessageNotFound, atOnce, c.startWait(c.t.Context(), 1, waitForJob(jobs[24])))
+		c.wantResponse(errcode.MessageNotFound, atOnce, c.startWait(c.t.Context(), 1, waitForJob(jobs[24])))
 		c.wantResponse("CANCELLED", atOnce, c.startWait(c.t.Context(), 1, waitForJob(jobs[25])))
 	})
 }

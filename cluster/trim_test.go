@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -42,7 +42,7 @@ func after(d time.Duration) func() bool {
 func (c *virtualCluster) wantSendsRejected() {
 	c.t.Helper()
 	for i := range c.nodes {
-		if err := trySend(c.testCluster, i); !fsm.HasCode(err, CodeDiskLow) {
+		if err := trySend(c.testCluster, i); !errcode.Has(err, CodeDiskLow) {
 			c.t.Errorf("a send through %s: %v, want %s", name(i), err, CodeDiskLow)
 		}
 	}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/cluster/clusterpb"
 	"github.com/fastqueue/fastqueue/cluster/replica"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -28,7 +28,7 @@ func (n *Node) wait(ctx context.Context, q *fsmpb.Query) (*fsmpb.QueryResult, er
 		attempt := &fsmpb.Query{Principal: q.Principal, Op: q.Op, WaitMs: max(1, time.Until(until).Milliseconds())}
 		resp, err := n.request(ctx, &clusterpb.Request{Id: n.lastWait.Add(1), Op: &clusterpb.Request_Wait{Wait: attempt}})
 		if err == nil {
-			return resp.GetRead(), fsm.ErrorOf(resp.GetRead().GetError())
+			return resp.GetRead(), errcode.Of(resp.GetRead().GetError())
 		}
 		if failing.IsZero() || time.Since(began) > leaderWait/2 { // it has waited on a leader, and not for a quorum check
 			failing = time.Now()
@@ -62,7 +62,7 @@ func (n *Node) byID(ctx context.Context, q *fsmpb.Query) (*fsmpb.Query, error) {
 func (n *Node) handleWait(stream context.Context, sender string, l *replica.Leadership, req *clusterpb.Request, respond func(*clusterpb.Response)) {
 	w := &replica.Wait{Query: req.GetWait()}
 	release := n.held.hold(sender == n.directory.ID, heldKey{stream, req.Id}, func() { l.EndWait(w) })
-	w.Respond = func(result *fsmpb.QueryResult, err *fsm.Error) {
+	w.Respond = func(result *fsmpb.QueryResult, err *errcode.Error) {
 		release()
 		if err != nil {
 			respond(failed(err))

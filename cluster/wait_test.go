@@ -7,8 +7,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // createKeepingQueue creates the queue "q", which keeps its finished jobs for an hour. A key is free as soon as its job has finished.
@@ -38,7 +39,7 @@ func finishCommand(job *fsmpb.Receipt, results ...string) *fsmpb.Command {
 
 func waitFor(peek *fsmpb.PeekMessages) *fsmpb.Query {
 	peek.Queue = "q"
-	return &fsmpb.Query{Principal: admin, WaitMs: fsm.MaxWait.Milliseconds(), Op: &fsmpb.Query_PeekMessages{PeekMessages: peek}}
+	return &fsmpb.Query{Principal: admin, WaitMs: limits.MaxWait.Milliseconds(), Op: &fsmpb.Query_PeekMessages{PeekMessages: peek}}
 }
 
 func waitForJob(job *fsmpb.Receipt) *fsmpb.Query {
@@ -54,7 +55,7 @@ func (c *virtualCluster) startWait(ctx context.Context, i int, q *fsmpb.Query) c
 		result, err := n.Read(ctx, q)
 		switch set := result.GetSet(); {
 		case err != nil:
-			response <- err.(*fsm.Error).Code
+			response <- err.(*errcode.Error).Code
 		case set != nil:
 			response <- fmt.Sprintf("ended: %v, done: %d", set.EndedMs != 0, set.Done)
 		default:
@@ -121,10 +122,10 @@ func TestWaitEndsWithItsJob(t *testing.T) {
 				returns := []*fsmpb.MessageReturn{{Receipt: job, Error: "broken", Dead: true}}
 				return &fsmpb.Command{Op: &fsmpb.Command_ReturnMessage{ReturnMessage: &fsmpb.ReturnMessage{Queue: "q", Returns: returns}}}
 			}},
-			{fsm.CodeMessageNotFound, func(*fsmpb.Receipt) *fsmpb.Command {
+			{errcode.MessageNotFound, func(*fsmpb.Receipt) *fsmpb.Command {
 				return &fsmpb.Command{Op: &fsmpb.Command_PurgeQueue{PurgeQueue: &fsmpb.PurgeQueue{Name: "q"}}}
 			}},
-			{fsm.CodeQueueNotFound, func(*fsmpb.Receipt) *fsmpb.Command {
+			{errcode.QueueNotFound, func(*fsmpb.Receipt) *fsmpb.Command {
 				return &fsmpb.Command{Op: &fsmpb.Command_DeleteQueue{DeleteQueue: &fsmpb.DeleteQueue{Name: "q"}}}
 			}},
 		} {
@@ -143,7 +144,7 @@ func TestWaitByKey(t *testing.T) {
 	virtual(t, "bolt", 3, nil, func(c *virtualCluster) {
 		c.createKeepingQueue()
 		forKey, forEnd := waitFor(&fsmpb.PeekMessages{Key: "k", ForKey: true}), waitFor(&fsmpb.PeekMessages{Key: "k"})
-		c.wantResponse(fsm.CodeKeyNotTaken, atOnce, c.startWait(c.t.Context(), 1, forEnd))
+		c.wantResponse(errcode.KeyNotTaken, atOnce, c.startWait(c.t.Context(), 1, forEnd))
 
 		callers := c.waitEverywhere(c.t.Context(), forKey)
 		send := sendCommand("q", "job")
@@ -154,7 +155,7 @@ func TestWaitByKey(t *testing.T) {
 		callers = c.waitEverywhere(c.t.Context(), forEnd)
 		c.propose(1, finishCommand(&fsmpb.Receipt{Key: "k"}))
 		c.wantResponse("CANCELLED", atOnce, callers...)
-		c.wantResponse(fsm.CodeKeyNotTaken, atOnce, c.startWait(c.t.Context(), 1, forEnd))
+		c.wantResponse(errcode.KeyNotTaken, atOnce, c.startWait(c.t.Context(), 1, forEnd))
 	})
 }
 
@@ -164,9 +165,9 @@ func TestWaitEndsWithItsSet(t *testing.T) {
 		c.createQueue(0, "q")
 		c.propose(0, &fsmpb.Command{Op: &fsmpb.Command_CreateSet{CreateSet: &fsmpb.CreateSet{Name: "s", Queue: "q"}}})
 		first, last := c.leaseJob("s"), c.leaseJob("s")
-		c.wantResponse(fsm.CodeNotKept, atOnce, c.startWait(c.t.Context(), 1, waitForJob(first)))
+		c.wantResponse(errcode.NotKept, atOnce, c.startWait(c.t.Context(), 1, waitForJob(first)))
 		callers := c.waitEverywhere(c.t.Context(), &fsmpb.Query{
-			Principal: admin, WaitMs: fsm.MaxWait.Milliseconds(), Op: &fsmpb.Query_GetSet{GetSet: &fsmpb.GetSet{Name: "s"}},
+			Principal: admin, WaitMs: limits.MaxWait.Milliseconds(), Op: &fsmpb.Query_GetSet{GetSet: &fsmpb.GetSet{Name: "s"}},
 		})
 		c.propose(1, &fsmpb.Command{Op: &fsmpb.Command_SealSet{SealSet: &fsmpb.SealSet{Name: "s"}}})
 		c.propose(1, finishCommand(first))
@@ -190,7 +191,7 @@ func TestWaitDoesNotPassToANewSetWithItsName(t *testing.T) {
 		}
 		c.propose(0, &fsmpb.Command{Op: &fsmpb.Command_DeleteSet{DeleteSet: &fsmpb.DeleteSet{Name: "s"}}})
 		create() // before the leader looks again
-		if result, isOver := c.nodes[c.leader()].FSM().Look(q); !isOver || result.Error.GetCode() != fsm.CodeSetNotFound {
+		if result, isOver := c.nodes[c.leader()].FSM().Look(q); !isOver || result.Error.GetCode() != errcode.SetNotFound {
 			c.t.Errorf("the wait finds %v", result)
 		}
 	})
@@ -204,7 +205,7 @@ func TestWaitTimesOutWithoutLogEntries(t *testing.T) {
 		log := c.nodes[c.leader()].replica.Load()
 		began, before := time.Now(), log.LastIndex()
 		c.wantResponse("LEASED", time.Minute, c.waitEverywhere(c.t.Context(), waitForJob(job))...)
-		between(c.t, "the waits end", time.Since(began), fsm.MaxWait, fsm.MaxWait+atOnce)
+		between(c.t, "the waits end", time.Since(began), limits.MaxWait, limits.MaxWait+atOnce)
 		if after := log.LastIndex(); after != before {
 			c.t.Errorf("the log has grown from %d to %d entries", before, after)
 		}

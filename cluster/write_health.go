@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -32,7 +32,7 @@ type writeHealth struct {
 }
 
 // note records the result of one attempt to propose a command.
-func (h *writeHealth) note(err *fsm.Error) {
+func (h *writeHealth) note(err *errcode.Error) {
 	if err == nil {
 		h.successes.Add(1)
 		h.lastHasFailed.Store(false)

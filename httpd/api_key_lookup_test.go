@@ -11,7 +11,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/cluster"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/httpd/internal/api"
 )
@@ -47,7 +47,7 @@ func (n *countingNode) ReadStale(q *fsmpb.Query) (*fsmpb.QueryResult, error) {
 	behind := n.lookups <= n.behind
 	n.mu.Unlock()
 	if behind {
-		return nil, &fsm.Error{Code: fsm.CodeUnauthenticated}
+		return nil, &errcode.Error{Code: errcode.Unauthenticated}
 	}
 	return n.testNode.ReadStale(q)
 }
@@ -63,7 +63,7 @@ func TestForgedAPIKeysNeverReachTheLog(t *testing.T) {
 			continue // without a credential
 		}
 		for _, body := range []string{"", testSend, `{"Action":"ReceiveMessage","WaitTimeSeconds":20}`} {
-			a.as(forgedKey, func() { a.expectError(a.do(target[0], target[1], body), 401, fsm.CodeUnauthenticated) })
+			a.as(forgedKey, func() { a.expectError(a.do(target[0], target[1], body), 401, errcode.Unauthenticated) })
 		}
 	}
 	if node.index != before {
@@ -95,9 +95,9 @@ func TestKnownAPIKeysNeedNoLookup(t *testing.T) {
 		t.Errorf("%d lookups and %d questions to the leader", node.lookups, node.questions)
 	}
 	a.must("DELETE", "/v1/auth/api-keys/"+a.keyNamed("ci"), "")
-	send(401, fsm.CodeUnauthenticated)
+	send(401, errcode.Unauthenticated)
 	rejected := state.index
-	send(401, fsm.CodeUnauthenticated)
+	send(401, errcode.Unauthenticated)
 	if state.index != rejected {
 		t.Error("a deleted key reached the log twice")
 	}
@@ -161,11 +161,11 @@ func (n *unansweredNode) Read(context.Context, *fsmpb.Query) (*fsmpb.QueryResult
 // A 401 would make clients drop a valid credential, and send an operator to log in again.
 func TestSlowLeaderMakesNoCredentialInvalid(t *testing.T) {
 	a := newStateAPI(t)
-	node := &unansweredNode{leaderErr: &fsm.Error{Code: cluster.CodeTimeout}}
+	node := &unansweredNode{leaderErr: &errcode.Error{Code: cluster.CodeTimeout}}
 	node.testNode, node.behind = a.server.node.(testNode), 100
 	a.use(node)
 	a.expectError(a.do("GET", "/v1/cluster", ""), 503, cluster.CodeTimeout)
 
-	node.leaderErr = &fsm.Error{Code: cluster.CodeNoLeaderToRead} // so the node's own state decides
-	a.expectError(a.do("GET", "/v1/cluster", ""), 401, fsm.CodeUnauthenticated)
+	node.leaderErr = &errcode.Error{Code: cluster.CodeNoLeaderToRead} // so the node's own state decides
+	a.expectError(a.do("GET", "/v1/cluster", ""), 401, errcode.Unauthenticated)
 }

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/auth"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/httpd/internal/api"
 )
@@ -19,13 +19,13 @@ func TestNewKeyNeedsRightsAndAnAdmin(t *testing.T) {
 	a.undocumented = true // can is required
 	withoutRights := func() {
 		for _, body := range []string{`{"name":"k"}`, `{"name":"k","can":null}`, `{"name":"k","can":[]}`} {
-			a.rejectsWith(a.do("POST", keysPath, body), 400, fsm.CodeInvalid, "can must")
+			a.rejectsWith(a.do("POST", keysPath, body), 400, errcode.Invalid, "can must")
 		}
 	}
 	withoutRights()
 	a.as(a.user("bob", "manage *"), func() {
 		withoutRights()
-		a.expectError(a.do("POST", keysPath, `{"name":"k","can":["look q"]}`), 403, fsm.CodeForbidden)
+		a.expectError(a.do("POST", keysPath, `{"name":"k","can":["look q"]}`), 403, errcode.Forbidden)
 	})
 	a.expect("GET", keysPath, "", 200, `{"api_keys":[]}`)
 }
@@ -35,7 +35,7 @@ func TestDeleteOfAKeyRejectsParameters(t *testing.T) {
 	a := newStateAPI(t)
 	a.undocumented = true // the parameter is unknown
 	id, key := a.createKey("k")
-	a.rejectsWith(a.do("DELETE", keysPath+"/"+id+"?username=bob", ""), 400, fsm.CodeInvalid, "username")
+	a.rejectsWith(a.do("DELETE", keysPath+"/"+id+"?username=bob", ""), 400, errcode.Invalid, "username")
 	a.as(key, func() { a.must("GET", "/v1/queues", "") })
 }
 
@@ -65,21 +65,21 @@ func TestStoredKeyWithAnOwnerKeepsWorking(t *testing.T) {
 
 	a.as(bob, func() {
 		a.expect("DELETE", keysPath+"/"+spare, "", 204, "")
-		a.expectError(a.do("DELETE", keysPath+"/"+other, ""), 404, fsm.CodeAPIKeyNotFound)
-		a.expectError(a.do("GET", keysPath+"?created_by=admin", ""), 403, fsm.CodeForbidden)
+		a.expectError(a.do("DELETE", keysPath+"/"+other, ""), 404, errcode.APIKeyNotFound)
+		a.expectError(a.do("GET", keysPath+"?created_by=admin", ""), 403, errcode.Forbidden)
 		own := a.must("GET", keysPath, "").body
 		if strings.Count(own, `"id"`) != 1 || !strings.Contains(own, `"can":["look q"]`) || !strings.Contains(own, `"owner":"bob"`) {
 			t.Errorf("bob sees %s", own)
 		}
 	})
-	a.expectError(a.do("PATCH", keysPath+"/"+id, `{"can":["look *"]}`), 400, fsm.CodeInvalid)
+	a.expectError(a.do("PATCH", keysPath+"/"+id, `{"can":["look *"]}`), 400, errcode.Invalid)
 
 	a.must("PATCH", "/v1/auth/users/bob", `{"can":["admin"]}`)
 	a.as(key, func() {
 		a.expect("GET", "/v1/auth/me", "", 200, fmt.Sprintf(`{"api_key":"own","api_key_id":%q,"can":["manage *"]}`, id))
-		a.expectError(a.do("POST", keysPath, `{"name":"more","can":["look *"]}`), 403, fsm.CodeForbidden)
+		a.expectError(a.do("POST", keysPath, `{"name":"more","can":["look *"]}`), 403, errcode.Forbidden)
 	})
 	a.must("DELETE", "/v1/auth/users/bob", "")
 	a.user("bob")
-	a.as(key, func() { a.expectError(a.do("GET", "/v1/queues", ""), 401, fsm.CodeUnauthenticated) }) // the node has cached it
+	a.as(key, func() { a.expectError(a.do("GET", "/v1/queues", ""), 401, errcode.Unauthenticated) }) // the node has cached it
 }

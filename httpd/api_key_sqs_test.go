@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/auth"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 )
 
 // signedWith sends an SQS request with the credential that follows from a created key.
@@ -65,8 +65,8 @@ func TestKeysWithoutSQS(t *testing.T) {
 	a.expectNoSQS(created, sqsList)
 	a.expectStored("q", 1)
 	a.wantIn("GET", "/v1/auth/api-keys", "", 200, `"sqs":false`)
-	a.expectError(a.do("PATCH", "/v1/auth/api-keys/"+created.text("id"), `{"sqs":true}`), 400, fsm.CodeInvalid)
-	a.expectError(a.do("POST", "/v1/auth/api-keys", `{"can":["manage *"],"name":"k","SQS":false}`), 400, fsm.CodeInvalid)
+	a.expectError(a.do("PATCH", "/v1/auth/api-keys/"+created.text("id"), `{"sqs":true}`), 400, errcode.Invalid)
+	a.expectError(a.do("POST", "/v1/auth/api-keys", `{"can":["manage *"],"name":"k","SQS":false}`), 400, errcode.Invalid)
 }
 
 func TestSwitchingSQSOffWorksAtOnce(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/fastqueue/fastqueue/auth"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 )
 
 // logTo returns what the server logs about the audit trail from now on.
@@ -27,10 +27,10 @@ func TestAuditTrail(t *testing.T) {
 	a.must("POST", "/v1/queues/q/purge", "")
 	a.must("POST", "/v1/queues/q/purge", "")
 	a.as(a.keyWith("send q"), func() {
-		a.expectError(a.do("DELETE", "/v1/queues/q", ""), 403, fsm.CodeForbidden)
-		a.expectError(a.do("DELETE", "/v1/cluster/members/n2", ""), 403, fsm.CodeForbidden)
-		a.expectError(a.do("POST", "/v1/auth/register", `{"username":"eve","password":"12345678","can":["admin"]}`), 403, fsm.CodeForbidden)
-		a.expectError(a.do("POST", "/v1/auth/reset-password", `{"username":"admin","new_password":"12345678"}`), 403, fsm.CodeForbidden)
+		a.expectError(a.do("DELETE", "/v1/queues/q", ""), 403, errcode.Forbidden)
+		a.expectError(a.do("DELETE", "/v1/cluster/members/n2", ""), 403, errcode.Forbidden)
+		a.expectError(a.do("POST", "/v1/auth/register", `{"username":"eve","password":"12345678","can":["admin"]}`), 403, errcode.Forbidden)
+		a.expectError(a.do("POST", "/v1/auth/reset-password", `{"username":"admin","new_password":"12345678"}`), 403, errcode.Forbidden)
 	})
 
 	records := a.must("GET", "/v1/audit?queue=q", "").fields["records"].([]any)
@@ -41,7 +41,7 @@ func TestAuditTrail(t *testing.T) {
 	if purge["by"] != "admin" || purge["action"] != "purge" || purge["messages"] != 1.0 || purge["count"] != 2.0 || purge["from"] == nil || purge["request_id"] == nil {
 		t.Errorf("the record of the purges is %v", purge)
 	}
-	if rejection["by"] != "k" || rejection["api_key_id"] == nil || rejection["action"] != "delete_queue" || rejection["error"] != fsm.CodeForbidden {
+	if rejection["by"] != "k" || rejection["api_key_id"] == nil || rejection["action"] != "delete_queue" || rejection["error"] != errcode.Forbidden {
 		t.Errorf("the record of the rejection is %v", rejection)
 	}
 	var actions []string
@@ -71,6 +71,6 @@ func TestStaleBackupsAreLogged(t *testing.T) {
 		t.Errorf("the log has %q", got)
 	}
 	a.as(worker, func() {
-		a.expectError(a.do("GET", "/v1/backup?consistency=stale", ""), 403, fsm.CodeForbidden)
+		a.expectError(a.do("GET", "/v1/backup?consistency=stale", ""), 403, errcode.Forbidden)
 	})
 }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/cluster"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 )
 
 func TestBackupsAreDownloaded(t *testing.T) {
@@ -25,8 +25,8 @@ func TestBackupsAreDownloaded(t *testing.T) {
 		t.Errorf("the response to HEAD is %q with the header %v", r.body, r.header)
 	}
 	bob := a.user("bob")
-	a.as(bob, func() { a.expectError(a.do("GET", "/v1/backup", ""), 403, fsm.CodeForbidden) })
-	a.expectError(a.do("GET", "/v1/backup?consistency=old", ""), 400, fsm.CodeInvalid)
+	a.as(bob, func() { a.expectError(a.do("GET", "/v1/backup", ""), 403, errcode.Forbidden) })
+	a.expectError(a.do("GET", "/v1/backup?consistency=old", ""), 400, errcode.Invalid)
 
 	a.node.err = errNoLeader
 	a.expectError(a.do("GET", "/v1/backup", ""), 503, cluster.CodeNoLeader)

@@ -12,8 +12,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
 )
 
 // benchNode returns at once, so that only the HTTP layer is measured.
@@ -44,7 +44,7 @@ func (d *discard) WriteHeader(status int)      { d.status = status }
 func BenchmarkMessages(b *testing.B) {
 	const size = 100
 	text := strings.Repeat("x", 256)
-	receipts := fsm.NewReceipts(newAPI(b).node.keys.ReceiptKey)
+	receipts := jobid.NewReceipts(newAPI(b).node.keys.ReceiptKey)
 	var sends, deletes []string
 	received, deleted := &fsmpb.ReceiveResult{Queue: 7}, &fsmpb.DeleteResult{}
 	for i := range uint64(size) {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/cluster"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
 
@@ -75,8 +75,8 @@ func TestUnknownAPIKeysAreRejectedBeforeTheBody(t *testing.T) {
 		{"known, without a leader to ask", key, known, true, 1 << 20, false, 200, "", 1 << 20},
 		{"known to the leader", key, old, false, 1 << 20, false, 200, "", 1 << 20},
 		{"perhaps known to a leader", key, old, true, 1 << 20, false, 503, cluster.CodeNoLeader, 0},
-		{"made up", "fqk_" + strings.Repeat("A", 43), known, false, 1 << 20, false, 401, fsm.CodeUnauthenticated, 0},
-		{"made up, in chunks", "fqk_" + strings.Repeat("A", 43), known, false, 1 << 20, true, 401, fsm.CodeUnauthenticated, 0},
+		{"made up", "fqk_" + strings.Repeat("A", 43), known, false, 1 << 20, false, 401, errcode.Unauthenticated, 0},
+		{"made up, in chunks", "fqk_" + strings.Repeat("A", 43), known, false, 1 << 20, true, 401, errcode.Unauthenticated, 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			a.node.err = nil

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/cluster"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 	"github.com/fastqueue/fastqueue/httpd/internal/wire"
@@ -87,7 +87,7 @@ func TestRejectedBodiesAreDiscarded(t *testing.T) {
 		code         string
 	}{
 		{"too large", "POST /v1/queue/q HTTP/1.1\r\nHost: x\r\n" + good, 413, apierror.CodeBodyTooLarge},
-		{"no token", "POST /v1/queue/q HTTP/1.1\r\nHost: x", 401, fsm.CodeUnauthenticated},
+		{"no token", "POST /v1/queue/q HTTP/1.1\r\nHost: x", 401, errcode.Unauthenticated},
 		{"compressed", "POST /v1/queue/q HTTP/1.1\r\nHost: x\r\nContent-Encoding: gzip\r\n" + good, 415, apierror.CodeUnsupportedEncoding},
 		{"unknown path", "POST /nothing HTTP/1.1\r\nHost: x", 404, apierror.CodeNotFound},
 		{"wrong method", "PUT /v1/queue/q HTTP/1.1\r\nHost: x", 405, apierror.CodeMethodNotAllowed},

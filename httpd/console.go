@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/cluster"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/httpd/console"
 	"github.com/fastqueue/fastqueue/httpd/internal/api"
 )
@@ -32,7 +32,7 @@ func consoleRoute(s *Server) *route {
 func (s *Server) identifyBrowser(r *api.Request) {
 	clusterID := s.node.Cluster().ClusterID
 	if clusterID == "" { // The node has not read its data directory yet, so it does not know the name of the cookie.
-		r.CookieErr = &fsm.Error{Code: cluster.CodeNoLeader}
+		r.CookieErr = &errcode.Error{Code: cluster.CodeNoLeader}
 		return
 	}
 	cookie, err := r.HTTP.Cookie(console.CookieName(clusterID))
@@ -65,7 +65,7 @@ func (s *Server) serveConsole(ctx context.Context, r *api.Request) (any, error) 
 			return s.cluster.DownloadBackup(ctx, r)
 		}
 		if err := s.consolePages.Wait(ctx, r.Caller.ID, 1); err != nil {
-			return nil, &fsm.Error{Code: cluster.CodeOverloaded, Cause: err}
+			return nil, &errcode.Error{Code: cluster.CodeOverloaded, Cause: err}
 		}
 		defer s.consolePages.Release(r.Caller.ID, 1)
 		in.Caller = &r.Caller

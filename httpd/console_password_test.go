@@ -6,8 +6,9 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/cluster/replica"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 const adasLogin = "username=ada&password=12345678"
@@ -30,7 +31,7 @@ func TestConsoleLoginOutlastsARestartOfAllNodes(t *testing.T) {
 	a := newStateAPI(t)
 	v := a.browserOfAda("look *")
 	noLeader := replica.NotLeader("there is an election")
-	for _, ownState := range []error{&fsm.Error{Code: fsm.CodeUnauthenticated}, noLeader} { // it lacks the login, or is not open yet
+	for _, ownState := range []error{&errcode.Error{Code: errcode.Unauthenticated}, noLeader} { // it lacks the login, or is not open yet
 		a.node.err, a.node.staleErr = noLeader, ownState
 		if w := v.open("/console/queues", "", 503, "cannot check your login"); w.Header().Get("Refresh") == "" {
 			t.Error("the page does not try again")
@@ -52,7 +53,7 @@ func TestScriptsEndNoConsoleLogin(t *testing.T) {
 	ada := state.User("ada")
 	state.Close()
 	var first string
-	for i := range fsm.MaxLoginsPerUser + 1 {
+	for i := range limits.MaxLoginsPerUser + 1 {
 		tokens, err := a.server.auth.Login(t.Context(), &fsmpb.Principal{Name: ada.Name, User: ada.Id, Version: ada.Version})
 		if err != nil {
 			t.Fatal(err)
@@ -61,6 +62,6 @@ func TestScriptsEndNoConsoleLogin(t *testing.T) {
 			first = tokens.Access
 		}
 	}
-	a.as(first, func() { a.expectError(a.do("GET", "/v1/queues", ""), 401, fsm.CodeUnauthenticated) })
+	a.as(first, func() { a.expectError(a.do("GET", "/v1/queues", ""), 401, errcode.Unauthenticated) })
 	v.open("/console", "", 200, "Log out")
 }

@@ -7,8 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
+	"github.com/fastqueue/fastqueue/fsm/rights"
 )
 
 const digestSchedules = "/v1/queues/q/schedules"
@@ -97,8 +98,8 @@ func TestScheduledJobsShowTheirPlannedTime(t *testing.T) {
 		t.Errorf("a job that no schedule has sent is %s", body)
 	}
 	state := a.server.node.(*stateNode).fsm
-	reader := &fsmpb.Caller{Can: []*fsmpb.Right{{Verb: fsmpb.Verb_RECEIVE, Pattern: fsm.AnyQueue}}}
-	if runs := state.ScheduleRuns(reader, []string{"s"}, 9)["s"].Jobs; len(runs) == 0 || fsm.MessageID(runs[len(runs)-1].Number) != id {
+	reader := &fsmpb.Caller{Can: []*fsmpb.Right{{Verb: fsmpb.Verb_RECEIVE, Pattern: rights.AnyQueue}}}
+	if runs := state.ScheduleRuns(reader, []string{"s"}, 9)["s"].Jobs; len(runs) == 0 || jobid.Format(runs[len(runs)-1].Number) != id {
 		t.Errorf("the runs of the schedule are %v, want also %s", runs, id)
 	}
 }

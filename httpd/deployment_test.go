@@ -8,8 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 const cronMessage = `{"MessageBody":"null","MessageDeduplicationId":"cron","IfExists":"ignore"}`
@@ -356,7 +357,7 @@ func TestRecordLeavesRoomForAllTags(t *testing.T) {
 	}
 	a.deploy("sync", "", tagged("old", 1))
 	for _, mode := range []string{"sync", "work", "sync"} {
-		a.lists(a.deploy(mode, "", tagged("old", fsm.MaxTags-1), tagged("new", fsm.MaxTags-1)), "notes")
+		a.lists(a.deploy(mode, "", tagged("old", limits.MaxTags-1), tagged("new", limits.MaxTags-1)), "notes")
 	}
 }
 
@@ -411,7 +412,7 @@ func TestSpringKeepsWhatOthersHaveSetUp(t *testing.T) {
 type fullNode struct{ *stateNode }
 
 func (fullNode) Propose(context.Context, *fsmpb.Command) (*fsmpb.Result, error) {
-	return nil, &fsm.Error{Code: fsm.CodeDiskLow}
+	return nil, &errcode.Error{Code: errcode.DiskLow}
 }
 
 func TestWorkerStartsOnAFullDisk(t *testing.T) {

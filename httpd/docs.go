@@ -17,7 +17,7 @@ import (
 	"github.com/swaggest/swgui/v5/static"
 	"go.yaml.in/yaml/v4"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/httpd/internal/api"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/internal/input"
@@ -97,7 +97,7 @@ func (s *Server) showDocsFile(_ context.Context, r *api.Request) (any, error) {
 	name := r.Param("file")
 	contentType, ok := docsFiles[name]
 	if !ok {
-		return nil, &fsm.Error{Code: apierror.CodeNotFound}
+		return nil, &errcode.Error{Code: apierror.CodeNotFound}
 	}
 	zipped, err := static.FS.ReadFile(name + ".gz")
 	if err != nil {

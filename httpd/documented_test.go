@@ -5,7 +5,8 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/cluster"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
 )
 
 // The test compares every status and field of the queue routes with the original API document.
@@ -15,7 +16,7 @@ func TestOriginalQueueAPI(t *testing.T) {
 	a.expect("POST", "/v1/queues", `{"name":"q1","max_length":1000,"visibility_timeout":30}`, 201,
 		`{"name":"q1","message_count":0,"max_length":1000,"visibility_timeout":30}`)
 	a.expect("POST", "/v1/queues", `{"name":"q0"}`, 201, `{"name":"q0","message_count":0,"max_length":10000,"visibility_timeout":30}`)
-	exists := a.expectError(a.do("POST", "/v1/queues", `{"name":"q1"}`), 409, fsm.CodeQueueExists)
+	exists := a.expectError(a.do("POST", "/v1/queues", `{"name":"q1"}`), 409, errcode.QueueExists)
 	if exists.text("detail") != "Queue with the given name already exists." || exists.text("outcome") != "not_applied" {
 		t.Errorf("create twice: %s", exists.body)
 	}
@@ -33,7 +34,7 @@ func TestOriginalQueueAPI(t *testing.T) {
 	a.expect("DELETE", "/v1/queues/q1", "", 204, "")
 	for _, method := range []string{"DELETE", "PATCH"} {
 		for _, path := range []string{"/v1/queues/q1", "/v1/queues/a%2Fb", "/v1/queues/no.such"} {
-			if r := a.expectError(a.do(method, path, `{}`), 404, fsm.CodeQueueNotFound); r.text("detail") != "Queue not found." {
+			if r := a.expectError(a.do(method, path, `{}`), 404, errcode.QueueNotFound); r.text("detail") != "Queue not found." {
 				t.Errorf("%s %s: %s", method, path, r.body)
 			}
 		}
@@ -44,7 +45,7 @@ func TestOriginalQueueAPI(t *testing.T) {
 func TestOriginalMessageAPI(t *testing.T) {
 	a := newAPI(t)
 	a.must("POST", "/v1/queues", `{"name":"q"}`)
-	id := fsm.MessageID(1)
+	id := jobid.Format(1)
 	a.expect("POST", "/v1/queue/q", `{"Action":"ReceiveMessage","MaxNumberOfMessages":1}`, 200, `{"Messages":[]}`)
 	a.expect("POST", "/v1/queue/q", `{"Action":"SendMessage","MessageBody":"Your content <&> é","MessageAttributes":{"b":"2","a":"1"}}`,
 		200, `{"MessageId":"`+id+`","status":"sent"}`)
@@ -57,12 +58,12 @@ func TestOriginalMessageAPI(t *testing.T) {
 	}
 	deletion := `{"Action":"DeleteMessage","ReceiptHandle":"` + handle + `"}`
 	a.expect("POST", "/v1/queue/q", deletion, 200, `{"message":"Message deleted successfully"}`)
-	a.expectError(a.do("POST", "/v1/queue/q", deletion), 404, fsm.CodeMessageNotFound)
+	a.expectError(a.do("POST", "/v1/queue/q", deletion), 404, errcode.MessageNotFound)
 
 	for _, body := range []string{`{"Action":"SendMessage","MessageBody":"x"}`, `{"Action":"ReceiveMessage"}`, deletion,
 		`{"Action":"DeleteMessageBatch","Entries":[{"Id":"1","ReceiptHandle":"made up"}]}`} {
 		for _, queue := range []string{"missing", "not.a.name", "a%2Fb"} {
-			if r := a.expectError(a.do("POST", "/v1/queue/"+queue, body), 404, fsm.CodeQueueNotFound); r.text("detail") != "Queue not found." {
+			if r := a.expectError(a.do("POST", "/v1/queue/"+queue, body), 404, errcode.QueueNotFound); r.text("detail") != "Queue not found." {
 				t.Errorf("%s: %s", body, r.body)
 			}
 		}
@@ -83,9 +84,9 @@ func TestOldReceiptHandlesAreRejected(t *testing.T) {
 	remove := func(queue, handle string) reply {
 		return a.do("POST", "/v1/queue/"+queue, `{"Action":"DeleteMessage","ReceiptHandle":"`+handle+`"}`)
 	}
-	a.expectError(remove("q", first), 404, fsm.CodeReceiptSuperseded)
-	a.expectError(remove("other", second), 404, fsm.CodeMessageNotFound)
-	a.expectError(remove("q", second[:len(second)-1]+"~"), 404, fsm.CodeMessageNotFound)
+	a.expectError(remove("q", first), 404, errcode.ReceiptSuperseded)
+	a.expectError(remove("other", second), 404, errcode.MessageNotFound)
+	a.expectError(remove("q", second[:len(second)-1]+"~"), 404, errcode.MessageNotFound)
 	if r := remove("q", second); r.status != http.StatusOK {
 		t.Errorf("newest handle: %s", r.body)
 	}
@@ -116,7 +117,7 @@ func TestClusterViewWorksWithoutALeader(t *testing.T) {
 		t.Errorf("%d reads of the leader", len(a.node.queries))
 	}
 	a.token = ""
-	a.expectError(a.do("GET", "/v1/cluster", ""), 401, fsm.CodeUnauthenticated)
+	a.expectError(a.do("GET", "/v1/cluster", ""), 401, errcode.Unauthenticated)
 }
 
 func TestLinearizableClusterViewAsksAllMembers(t *testing.T) {
@@ -127,7 +128,7 @@ func TestLinearizableClusterViewAsksAllMembers(t *testing.T) {
 	if r := a.must("GET", "/v1/cluster?consistency=stale", ""); r.text("summary") != "Well." {
 		t.Errorf("the node asked the members: %s", r.body)
 	}
-	a.expectError(a.do("GET", "/v1/cluster?consistency=new", ""), 400, fsm.CodeInvalid)
+	a.expectError(a.do("GET", "/v1/cluster?consistency=new", ""), 400, errcode.Invalid)
 	a.node.err = errNoLeader
 	a.expectError(a.do("GET", "/v1/cluster?consistency=linearizable", ""), 503, cluster.CodeNoLeader)
 }

@@ -5,7 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 const technicalDeath = `"Dead":true,"RollBack":true,"Technical":true,"Error":"down","FailedStep":"pack"`
@@ -105,7 +107,7 @@ func TestCompensationShowsWhatItUndoes(t *testing.T) {
 
 		want := fmt.Sprintf(`"Compensates":{"Queue":"q","MessageId":%q,"Step":"charge","Reason":"sold out",
 			"Value":%s,"Values":null}`, c.id, value)
-		c.showsJob(c.peekJob("refunds", fsm.MessageID(2)), want)
+		c.showsJob(c.peekJob("refunds", jobid.Format(2)), want)
 		c.showsJob(c.action("refunds", "ReceiveMessage", `"Worker":"w"`), want)
 		c.is(`"Compensates":null`, 1)
 	}
@@ -160,7 +162,7 @@ func TestInvalidBulkStopStartsNoTask(t *testing.T) {
 		all + `,"Force":true`:                 "Force must not be given with Filter",
 		all + `,"PerSecond":-1`:               "PerSecond",
 		all + `,"MaxNumberOfMessages":0`:      "MaxNumberOfMessages",
-		all + `,"Reason":"` + strings.Repeat("x", fsm.MaxStopReasonBytes+1) + `"`: "at most 256",
+		all + `,"Reason":"` + strings.Repeat("x", limits.MaxStopReasonBytes+1) + `"`: "at most 256",
 	} {
 		c.rejectsWith(c.work("StopMessage", fields), 400, "invalid", says)
 	}
@@ -193,7 +195,7 @@ func (r *rig) technicalFailure() {
 	r.expectStored(refunds, 0)
 
 	p.send(`{$T,"StopMessage":[{"Number":6,$Q,"Filter":{"State":"dead"}}]}`)
-	p.expect(6, fsm.CodeInvalid)
+	p.expect(6, errcode.Invalid)
 	p.send(`{$T,"StopMessage":[{"Number":7,$Q,"MessageDeduplicationId":"k","Reason":"late","BeforeCommit":true}]}`)
 	p.expect(7, "")
 	p.send(`{"Subscribe":[{"Number":8,"QueueName":%q,"VisibilityTimeout":600,"Credit":1,"Steps":true}]}`, refunds)
@@ -210,7 +212,7 @@ func (r *rig) stopsThatComeTooLate() {
 	p.send(renewalFrame, 4, receipt, `"Try":{`+shipTry+`}`)
 	p.expect(4, "")
 	p.send(`{$T,"StopMessage":[{"Number":5,$Q,"MessageDeduplicationId":"k","BeforeCommit":true}]}`)
-	p.expect(5, fsm.CodeStopTooLate)
+	p.expect(5, errcode.StopTooLate)
 
 	r.shows(r.action(r.queue, "SendMessage", `"MessageBody":"x","DelaySeconds":600`), `{}`)
 	r.shows(r.action(r.queue, "StopMessage", `"Filter":{"State":"any"},"BeforeCommit":true`), `{}`)

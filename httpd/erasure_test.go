@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/httpd/internal/api/job"
 	"github.com/fastqueue/fastqueue/httpd/internal/wire"
@@ -93,7 +93,7 @@ func TestErasureLeavesNoErrorsOfDeadLetters(t *testing.T) {
 	a.failNext("q", "no mailbox for zoe@example.org")
 	a.failNext("q", "no mailbox for ada@example.org")
 	a.erases("", 1, 0)
-	a.expectError(a.peekJob("q", ours), 404, fsm.CodeMessageNotFound)
+	a.expectError(a.peekJob("q", ours), 404, errcode.MessageNotFound)
 	a.showsJob(a.peekJob("q", other), `"State":"dead"`)
 }
 
@@ -221,7 +221,7 @@ func TestErasureNeedsRights(t *testing.T) {
 	a.scheduleForGroup("shop.mail", "daily", "c17")
 	mail := a.must("GET", "/v1/jobs?queue=shop.mail", "").fields["jobs"].([]any)[0].(map[string]any)["MessageId"]
 	a.as(a.keyWith("send *", "receive *", "manage other"), func() {
-		a.expectError(a.do("POST", "/v1/erasures", `{"group":"c17","prefix":"shop"}`), 403, fsm.CodeForbidden)
+		a.expectError(a.do("POST", "/v1/erasures", `{"group":"c17","prefix":"shop"}`), 403, errcode.Forbidden)
 	})
 	a.as(a.keyWith("manage shop.pay", "receive shop.mail", "look other"), func() {
 		a.erases("", 1, 0, "shop.mail daily: You may not delete", fmt.Sprint("shop.mail ", mail, ": You may not delete"), "other : You may not read")
@@ -242,7 +242,7 @@ func TestErasureRejectsBadInput(t *testing.T) {
 		after(`{"Group":"c18"}`): "after must", after(`{"Group":"c17","Prefix":"a"}`): "after must",
 		after(`{"Group":"c17","AfterJob":18446744073709551615}`): "after must",
 	} {
-		a.rejectsWith(a.do("POST", "/v1/erasures", body), 400, fsm.CodeInvalid, detail)
+		a.rejectsWith(a.do("POST", "/v1/erasures", body), 400, errcode.Invalid, detail)
 	}
 	a.shows(a.do("GET", "/v1/jobs?group=c17&count=true", ""), `{"counts":{"other":{"ready":1}}}`)
 }

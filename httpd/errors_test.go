@@ -15,14 +15,15 @@ import (
 
 	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/cluster"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/httpd/internal/api"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
 
-var errNoLeader = &fsm.Error{Code: cluster.CodeNoLeader, Detail: "no leader", RetryAfter: 1500 * time.Millisecond}
+var errNoLeader = &errcode.Error{Code: cluster.CodeNoLeader, Detail: "no leader", RetryAfter: 1500 * time.Millisecond}
 
 const testSend = `{"Action":"SendMessage","MessageBody":"x"}`
 
@@ -31,14 +32,14 @@ func TestStatusOfEveryCode(t *testing.T) {
 	a := newAPI(t)
 	a.undocumented = true // a real node does not return every error for every request
 	for code, status := range map[string]int{
-		fsm.CodeInvalid: 400, fsm.CodeUnauthenticated: 401, fsm.CodeForbidden: 403, fsm.CodeUserExists: 409, fsm.CodeUserNotFound: 404,
-		fsm.CodeUserChanged: 401, fsm.CodeLastAdmin: 409, fsm.CodeRefreshInvalid: 401, fsm.CodeRefreshReused: 401,
-		fsm.CodeQueueExists: 409, fsm.CodeQueueNotFound: 404, fsm.CodeQueueFull: 429, fsm.CodeMessageNotFound: 404,
-		fsm.CodeReceiptSuperseded: 404, fsm.CodeTooManyQueues: 409, fsm.CodeAPIKeyNotFound: 404, fsm.CodeJoinTokenNotFound: 404,
-		fsm.CodeMessageNotLeased: 409,
+		errcode.Invalid: 400, errcode.Unauthenticated: 401, errcode.Forbidden: 403, errcode.UserExists: 409, errcode.UserNotFound: 404,
+		errcode.UserChanged: 401, errcode.LastAdmin: 409, errcode.RefreshInvalid: 401, errcode.RefreshReused: 401,
+		errcode.QueueExists: 409, errcode.QueueNotFound: 404, errcode.QueueFull: 429, errcode.MessageNotFound: 404,
+		errcode.ReceiptSuperseded: 404, errcode.TooManyQueues: 409, errcode.APIKeyNotFound: 404, errcode.JoinTokenNotFound: 404,
+		errcode.MessageNotLeased: 409,
 	} {
 		a.node.reject = &fsmpb.Error{Code: code}
-		r := a.expectError(a.do("POST", "/v1/queue/q", testSend), status, (&fsm.Error{Code: code}).PublicCode())
+		r := a.expectError(a.do("POST", "/v1/queue/q", testSend), status, (&errcode.Error{Code: code}).PublicCode())
 		if r.text("outcome") != "not_applied" {
 			t.Errorf("%s: %s", code, r.body)
 		}
@@ -50,13 +51,13 @@ func TestStatusOfEveryCode(t *testing.T) {
 
 func TestErrorTextsContainTheValues(t *testing.T) {
 	for code := range apierror.Explanations {
-		e := &fsm.Error{Code: code, Count: 7, Limit: 5, Names: []string{"n1", "n2", "n3"}, Cause: errors.New("why")}
+		e := &errcode.Error{Code: code, Count: 7, Limit: 5, Names: []string{"n1", "n2", "n3"}, Cause: errors.New("why")}
 		if _, _, text := apierror.Explain(e); strings.ContainsAny(text, "{}") {
 			t.Errorf("%s: %s", code, text)
 		}
 	}
-	for want, e := range map[string]*fsm.Error{
-		"The cluster has 7 users, and the limit is 5. Delete a user first.":                                 {Code: fsm.CodeTooManyUsers, Count: 7, Limit: 5},
+	for want, e := range map[string]*errcode.Error{
+		"The cluster has 7 users, and the limit is 5. Delete a user first.":                                 {Code: errcode.TooManyUsers, Count: 7, Limit: 5},
 		"There is no member n9. The members are: n1, n2.":                                                   {Code: cluster.CodeNoSuchMember, Names: []string{"n9", "n1", "n2"}},
 		"No leader accepted the request (why). Retry later, or add ?consistency=stale to read without one.": {Code: cluster.CodeNoLeaderToRead, Cause: errors.New("why")},
 		"Without n3, the cluster needs 2 voters, and only 1 would be up. Start these first: n2.":            {Code: cluster.CodeVotersDown, Names: []string{"n3", "n2"}, Count: 1, Limit: 2},
@@ -80,13 +81,13 @@ func TestNodeErrors(t *testing.T) {
 		retry   string
 	}{
 		{"no leader", errNoLeader, 503, "no_leader", "not_applied", "2"},
-		{"overloaded", &fsm.Error{Code: "overloaded"}, 503, "overloaded", "not_applied", "1"},
-		{"timeout", &fsm.Error{Code: "timeout", Unknown: true}, 503, "timeout", "unknown", "1"},
+		{"overloaded", &errcode.Error{Code: "overloaded"}, 503, "overloaded", "not_applied", "1"},
+		{"timeout", &errcode.Error{Code: "timeout", Unknown: true}, 503, "timeout", "unknown", "1"},
 		{"deadline", context.DeadlineExceeded, 503, "timeout", "unknown", "1"},
-		{"disk low", &fsm.Error{Code: "disk_low", RetryAfter: 10 * time.Second}, 507, "disk_low", "not_applied", "10"},
-		{"disk low, until when is not said", &fsm.Error{Code: "disk_low"}, 507, "disk_low", "not_applied", "1"},
-		{"limit", &fsm.Error{Code: fsm.CodeTooManyLongPolls}, 409, "limit_reached", "not_applied", ""},
-		{"unknown code", &fsm.Error{Code: "whatever", Detail: "secret", Unknown: true}, 500, "internal", "unknown", ""},
+		{"disk low", &errcode.Error{Code: "disk_low", RetryAfter: 10 * time.Second}, 507, "disk_low", "not_applied", "10"},
+		{"disk low, until when is not said", &errcode.Error{Code: "disk_low"}, 507, "disk_low", "not_applied", "1"},
+		{"limit", &errcode.Error{Code: errcode.TooManyLongPolls}, 409, "limit_reached", "not_applied", ""},
+		{"unknown code", &errcode.Error{Code: "whatever", Detail: "secret", Unknown: true}, 500, "internal", "unknown", ""},
 		{"fault", errors.New("secret"), 500, "internal", "unknown", ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -137,13 +138,13 @@ func TestBodyLimits(t *testing.T) {
 	chunked.Header.Set("Authorization", "Bearer "+a.token)
 	a.expectError(a.send(chunked), 413, apierror.CodeBodyTooLarge)
 
-	fits := `{"Action":"SendMessage","MessageBody":"` + strings.Repeat(`\u0041`, fsm.MaxMessageBytes) + `"}`
+	fits := `{"Action":"SendMessage","MessageBody":"` + strings.Repeat(`\u0041`, limits.MaxMessageBytes) + `"}`
 	a.must("POST", "/v1/queue/q", fits)
-	long := `{"Action":"SendMessage","MessageBody":"` + strings.Repeat("A", fsm.MaxMessageBytes) + `","MessageAttributes":{"a":""}}`
-	a.expectError(a.do("POST", "/v1/queue/q", long), 400, fsm.CodeMessageTooLong)
-	half := strings.Repeat("A", fsm.MaxMessageBytes/2+1)
+	long := `{"Action":"SendMessage","MessageBody":"` + strings.Repeat("A", limits.MaxMessageBytes) + `","MessageAttributes":{"a":""}}`
+	a.expectError(a.do("POST", "/v1/queue/q", long), 400, errcode.MessageTooLong)
+	half := strings.Repeat("A", limits.MaxMessageBytes/2+1)
 	batch := `{"Action":"SendMessageBatch","Entries":[{"Id":"1","MessageBody":"` + half + `"},{"Id":"2","MessageBody":"` + half + `"}]}`
-	a.expectError(a.do("POST", "/v1/queue/q", batch), 400, fsm.CodeMessageTooLong)
+	a.expectError(a.do("POST", "/v1/queue/q", batch), 400, errcode.MessageTooLong)
 
 	packed := httptest.NewRequest("POST", "/v1/queue/q", strings.NewReader(testSend))
 	packed.Header.Set("Content-Encoding", "gzip")

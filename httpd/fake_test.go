@@ -12,8 +12,10 @@ import (
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/cluster/backup"
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/history"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // fakeNode is a node with a small model of the state. It fails on demand: err is the error of the
@@ -162,9 +164,9 @@ func (n *fakeNode) RemoveMember(_ context.Context, name string) error {
 	case n.err != nil:
 		return n.err
 	case i < 0:
-		return &fsm.Error{Code: cluster.CodeMemberNotFound, Detail: "There is no such member."}
+		return &errcode.Error{Code: cluster.CodeMemberNotFound, Detail: "There is no such member."}
 	case len(n.members) == 1:
-		return &fsm.Error{Code: cluster.CodeMajorityAtRisk, Detail: "It is the last one."}
+		return &errcode.Error{Code: cluster.CodeMajorityAtRisk, Detail: "It is the last one."}
 	}
 	n.members = slices.Delete(n.members, i, i+1)
 	return nil
@@ -175,7 +177,7 @@ func (n *fakeNode) Backup(_ context.Context, index uint64) (backup.Stream, error
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.backup != nil {
-		return backup.Stream{}, &fsm.Error{Code: cluster.CodeBackupRunning}
+		return backup.Stream{}, &errcode.Error{Code: cluster.CodeBackupRunning}
 	}
 	text := cmp.Or(n.backupText, fmt.Sprintf("backup of entry %d", index))
 	n.backup = &fakeBackup{Reader: strings.NewReader(text), node: n}
@@ -205,7 +207,7 @@ func (n *fakeNode) TransferLeadership(_ context.Context, name string) (string, e
 	i := 1
 	if name != "" {
 		if i = slices.Index(n.members, name); i < 0 {
-			return "", &fsm.Error{Code: cluster.CodeMemberNotFound, Detail: "There is no such member."}
+			return "", &errcode.Error{Code: cluster.CodeMemberNotFound, Detail: "There is no such member."}
 		}
 	}
 	n.members[0], n.members[i] = n.members[i], n.members[0]
@@ -218,17 +220,17 @@ func (n *fakeNode) query(q *fsmpb.Query) *fsmpb.QueryResult {
 		if u := n.users[op.GetUser.Name]; u != nil {
 			return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_User{User: u}}
 		}
-		return &fsmpb.QueryResult{Error: &fsmpb.Error{Code: fsm.CodeUserNotFound}}
+		return &fsmpb.QueryResult{Error: &fsmpb.Error{Code: errcode.UserNotFound}}
 	case *fsmpb.Query_GetKeys:
 		return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_Keys{Keys: n.leader}}
 	}
 	u := n.userOf(q.Principal)
 	if u == nil {
-		return &fsmpb.QueryResult{Error: &fsmpb.Error{Code: fsm.CodeUnauthenticated}}
+		return &fsmpb.QueryResult{Error: &fsmpb.Error{Code: errcode.Unauthenticated}}
 	}
 	if check := q.GetCheckPrincipal(); check != nil {
 		if check.Right.GetVerb() == fsmpb.Verb_ADMIN { // no user of the fake is an admin
-			return &fsmpb.QueryResult{Error: &fsmpb.Error{Code: fsm.CodeForbidden, Missing: check.Right}}
+			return &fsmpb.QueryResult{Error: &fsmpb.Error{Code: errcode.Forbidden, Missing: check.Right}}
 		}
 		return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_Caller{Caller: &fsmpb.Caller{Id: u.Id, Name: u.Name, Can: u.Can}}}
 	}
@@ -279,14 +281,14 @@ func (n *fakeNode) Propose(_ context.Context, cmd *fsmpb.Command) (*fsmpb.Result
 		return nil, n.err
 	}
 	if n.reject != nil {
-		return nil, fsm.ErrorOf(n.reject)
+		return nil, errcode.Of(n.reject)
 	}
 	return decided(n.apply(cmd))
 }
 
 // decided returns a rejection as an error, as a node does.
 func decided[R interface{ GetError() *fsmpb.Error }](result R) (R, error) {
-	return result, fsm.ErrorOf(result.GetError())
+	return result, errcode.Of(result.GetError())
 }
 
 func rejected(code string) *fsmpb.Result { return &fsmpb.Result{Error: &fsmpb.Error{Code: code}} }
@@ -295,7 +297,7 @@ func (n *fakeNode) apply(cmd *fsmpb.Command) *fsmpb.Result {
 	switch op := cmd.Op.(type) {
 	case *fsmpb.Command_RegisterUser:
 		if n.users[op.RegisterUser.Name] != nil {
-			return rejected(fsm.CodeUserExists)
+			return rejected(errcode.UserExists)
 		}
 		n.users[op.RegisterUser.Name] = &fsmpb.User{Id: n.id(), Name: op.RegisterUser.Name, Version: 1, Can: op.RegisterUser.Can,
 			PasswordHash: op.RegisterUser.PasswordHash}
@@ -320,11 +322,11 @@ func (n *fakeNode) apply(cmd *fsmpb.Command) *fsmpb.Result {
 		return &fsmpb.Result{}
 	}
 	if n.userOf(cmd.Principal) == nil {
-		return rejected(fsm.CodeUnauthenticated)
+		return rejected(errcode.Unauthenticated)
 	}
 	if authorize := cmd.GetAuthorize(); authorize != nil {
 		if authorize.Right.Verb == fsmpb.Verb_ADMIN { // no user of the fake is an admin
-			return &fsmpb.Result{Error: &fsmpb.Error{Code: fsm.CodeForbidden, Missing: authorize.Right}}
+			return &fsmpb.Result{Error: &fsmpb.Error{Code: errcode.Forbidden, Missing: authorize.Right}}
 		}
 		return &fsmpb.Result{}
 	}
@@ -335,13 +337,13 @@ func (n *fakeNode) applyRefresh(c *fsmpb.RefreshToken) *fsmpb.Result {
 	f := n.families[c.Family]
 	switch {
 	case f == nil:
-		return rejected(fsm.CodeRefreshInvalid)
+		return rejected(errcode.RefreshInvalid)
 	case f.Generation == c.Generation:
 		f.Generation++
 		f.RotatedMs = n.now.UnixMilli()
-	case n.now.UnixMilli()-f.RotatedMs > fsm.RefreshGrace.Milliseconds():
+	case n.now.UnixMilli()-f.RotatedMs > limits.RefreshGrace.Milliseconds():
 		delete(n.families, c.Family)
-		return rejected(fsm.CodeRefreshReused)
+		return rejected(errcode.RefreshReused)
 	}
 	return &fsmpb.Result{Value: &fsmpb.Result_Family{Family: f}}
 }
@@ -352,14 +354,14 @@ func (n *fakeNode) applyToQueue(cmd *fsmpb.Command) *fsmpb.Result {
 		cmd.GetReceiveMessage().GetQueue() + cmd.GetDeleteMessage().GetQueue()
 	if c := cmd.GetCreateQueue(); c != nil {
 		if n.queues[c.Name] != nil {
-			return rejected(fsm.CodeQueueExists)
+			return rejected(errcode.QueueExists)
 		}
 		n.queues[c.Name] = &fakeQueue{id: n.id(), info: &fsmpb.QueueInfo{Name: c.Name, Settings: c.Settings}}
 		return queueResult(n.queues[c.Name])
 	}
 	q := n.queues[name]
 	if q == nil {
-		return rejected(fsm.CodeQueueNotFound)
+		return rejected(errcode.QueueNotFound)
 	}
 	switch op := cmd.Op.(type) {
 	case *fsmpb.Command_UpdateQueue:
@@ -389,7 +391,7 @@ func (f *fakeQueue) send(c *fsmpb.SendMessage) *fsmpb.Result {
 	sent := &fsmpb.SendResult{Queue: f.id, First: f.last + 1}
 	for _, m := range c.Messages {
 		if len(f.messages) >= int(f.info.Settings.MaxLength) {
-			sent.Error = &fsmpb.Error{Code: fsm.CodeQueueFull, Count: 2, Limit: 2}
+			sent.Error = &fsmpb.Error{Code: errcode.QueueFull, Count: 2, Limit: 2}
 			break
 		}
 		f.last++
@@ -419,9 +421,9 @@ func (f *fakeQueue) delete(c *fsmpb.DeleteMessage) *fsmpb.Result {
 		e := &fsmpb.Error{}
 		switch {
 		case at < 0:
-			e.Code = fsm.CodeMessageNotFound
+			e.Code = errcode.MessageNotFound
 		case f.messages[at].delivery != r.Delivery:
-			e.Code = fsm.CodeReceiptSuperseded
+			e.Code = errcode.ReceiptSuperseded
 		default:
 			f.messages = slices.Delete(f.messages, at, at+1)
 		}

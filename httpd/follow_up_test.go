@@ -5,7 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // jobsFor returns the field Send with follow-up jobs.
@@ -19,9 +20,9 @@ func TestManyFollowUps(t *testing.T) {
 	deletion := func(send string) string {
 		return fmt.Sprintf(`{"Action":"DeleteMessage","ReceiptHandle":%q,%s}`, h, send)
 	}
-	a.rejectsWith(a.keyed("q", deletion(jobsFor("q", 501)), "i"), 400, fsm.CodeInvalid, "500")
+	a.rejectsWith(a.keyed("q", deletion(jobsFor("q", 501)), "i"), 400, errcode.Invalid, "500")
 	large := strings.ReplaceAll(jobsFor("q", 500), `"MessageBody":"`, `"MessageBody":"`+strings.Repeat("x", 2_100))
-	a.expectError(a.keyed("q", deletion(large), "i"), 400, fsm.CodeMessageTooLong)
+	a.expectError(a.keyed("q", deletion(large), "i"), 400, errcode.MessageTooLong)
 	first := a.keyed("q", deletion(jobsFor("q", 500)), "i")
 	if sent, _ := first.fields["Sent"].([]any); len(sent) != 500 {
 		t.Fatalf("%d %.200s", first.status, first.body)
@@ -39,11 +40,11 @@ func TestOverflowFillsAQueueToTwiceItsLength(t *testing.T) {
 		return a.keyed("q", fmt.Sprintf(`{"Action":"DeleteMessage","ReceiptHandle":%q,"Overflow":%t,%s}`, h, overflow, jobsFor("small", jobs)), h)
 	}
 	a.moved("follow_ups", map[string]float64{"follow_ups_blocked_total": 2}, func() {
-		a.rejectsWith(finish(first, 3, false), 429, fsm.CodeQueueFull, "Send[2] cannot be sent. Its queue would have more than 2 messages")
-		a.rejectsWith(finish(first, 5, true), 400, fsm.CodeInvalid, "The queue small can never take")
+		a.rejectsWith(finish(first, 3, false), 429, errcode.QueueFull, "Send[2] cannot be sent. Its queue would have more than 2 messages")
+		a.rejectsWith(finish(first, 5, true), 400, errcode.Invalid, "The queue small can never take")
 		a.shows(finish(first, 3, true), `{}`)
-		a.rejectsWith(finish(second, 2, true), 429, fsm.CodeQueueFull, "Send[1] cannot be sent. Its queue would have more than 4 messages")
-		a.expectError(a.action("small", "SendMessage", `"MessageBody":"x"`), 429, fsm.CodeQueueFull)
+		a.rejectsWith(finish(second, 2, true), 429, errcode.QueueFull, "Send[1] cannot be sent. Its queue would have more than 4 messages")
+		a.expectError(a.action("small", "SendMessage", `"MessageBody":"x"`), 429, errcode.QueueFull)
 	})
 	a.expectStored("small", 3)
 	a.expectStored("q", 1)
@@ -60,8 +61,8 @@ func (r *rig) manyFollowUps() {
 	}
 	send, began := jobsFor(r.queue, 500), p.time
 	p.send(`{$T,"DeleteMessage":[%s,%s,%s]}`, finish(2, jobsFor(r.queue, 501)), finish(3, send), finish(4, `"Overflow":true,`+send))
-	p.expect(2, fsm.CodeInvalid)
-	p.expect(3, fsm.CodeQueueFull)
+	p.expect(2, errcode.Invalid)
+	p.expect(3, errcode.QueueFull)
 	first := p.expect(4, "").Sent
 	p.send(`{$T,"DeleteMessage":[%s]}`, finish(4, fmt.Sprintf(`"Repeat":%d,"Overflow":true,%s`, began, send)))
 	if again := p.expect(4, "").Sent; len(first) != 500 || fmt.Sprint(again) != fmt.Sprint(first) {
@@ -70,10 +71,10 @@ func (r *rig) manyFollowUps() {
 	r.expectMessages(500)
 
 	// The largest delete fits into a frame, and the fields of follow-up jobs count for its limit.
-	attributes := numbers(1, fsm.MaxAttributes, `"a#":{"DataType":"Number","StringValue":"1"}`)
+	attributes := numbers(1, limits.MaxAttributes, `"a#":{"DataType":"Number","StringValue":"1"}`)
 	rich := strings.ReplaceAll(send, `{"Queue"`, `{"MessageAttributes":{`+attributes+`},"Queue"`)
 	p.send(`{$T,"DeleteMessage":[%s]}`, finish(5, rich))
-	p.expect(5, fsm.CodeMessageNotFound)
+	p.expect(5, errcode.MessageNotFound)
 	p.send(`{$T,"DeleteMessage":[%s,%s,%s]}`, finish(6, rich), finish(7, rich), finish(8, rich))
 	p.expectClose(4400, "invalid: A frame must have at most")
 }

@@ -4,19 +4,20 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 )
 
 // Workers cut their reasons to a length, often in the middle of a character.
 func TestCutReasonsAreStored(t *testing.T) {
-	full := strings.Repeat("x", fsm.MaxErrorBytes-2)
+	full := strings.Repeat("x", limits.MaxErrorBytes-2)
 	for sent, stored := range map[string]string{
-		`a\ud83d`:                              "a\ufffd",
-		`\ude00a`:                              "\ufffda",
-		"a\xc3":                                "a\ufffd",
-		full + "\xe2\x82":                      full,
-		strings.Repeat("é", fsm.MaxErrorBytes): strings.Repeat("é", fsm.MaxErrorBytes/2),
+		`a\ud83d`:         "a\ufffd",
+		`\ude00a`:         "\ufffda",
+		"a\xc3":           "a\ufffd",
+		full + "\xe2\x82": full,
+		strings.Repeat("é", limits.MaxErrorBytes): strings.Repeat("é", limits.MaxErrorBytes/2),
 	} {
 		for _, request := range []string{`{"Error":"TEXT","ReceiptHandle":"HANDLE","Dead":true,"Action":"ReturnMessage"}`,
 			`{"Action":"ReturnMessageBatch","Entries":[{"Id":"1","ReceiptHandle":"HANDLE","Dead":true,"Error":"TEXT"}]}`} {
@@ -78,5 +79,5 @@ func TestSpacesDoNotJoinGroupAndKey(t *testing.T) {
 	a := newStateAPI(t)
 	a.must("POST", "/v1/queues", `{"name":"q"}`)
 	a.keyed("q", `{"Action":"SendMessage","MessageBody":"x","MessageGroupId":"a b","MessageDeduplicationId":"c"}`, "k")
-	a.expectError(a.keyed("q", `{"Action":"SendMessage","MessageBody":"x","MessageGroupId":"a","MessageDeduplicationId":"b c"}`, "k"), 409, fsm.CodeKeyReused)
+	a.expectError(a.keyed("q", `{"Action":"SendMessage","MessageBody":"x","MessageGroupId":"a","MessageDeduplicationId":"b c"}`, "k"), 409, errcode.KeyReused)
 }

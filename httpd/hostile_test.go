@@ -16,7 +16,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"github.com/fastqueue/fastqueue/auth"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
 
@@ -189,7 +189,7 @@ func TestForgedAccessTokens(t *testing.T) {
 		"4 MiB":                   strings.Repeat("a", 4<<20),
 		"dots":                    strings.Repeat(".", 4_000),
 	} {
-		if r := try(text); r.status != 401 || r.text("code") != fsm.CodeUnauthenticated && r.text("code") != auth.CodeTokenExpired {
+		if r := try(text); r.status != 401 || r.text("code") != errcode.Unauthenticated && r.text("code") != auth.CodeTokenExpired {
 			t.Errorf("%s: %d %s", name, r.status, r.body)
 		}
 	}

@@ -8,7 +8,8 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/cluster"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // otherSend differs from testSend.
@@ -95,7 +96,7 @@ func TestIdempotencyKeysCannotBeReused(t *testing.T) {
 	for i, test := range tests {
 		key := fmt.Sprint("k", i)
 		first := a.keyed("q", test.first, key)
-		r := a.expectError(a.keyed("q", test.second, key), 409, fsm.CodeKeyReused)
+		r := a.expectError(a.keyed("q", test.second, key), 409, errcode.KeyReused)
 		if r.text("outcome") != "not_applied" || !strings.Contains(r.text("detail"), "Use a new key") {
 			t.Errorf("%s: %s", test.key, r.body)
 		}
@@ -127,7 +128,7 @@ func TestIdempotencyKeysExpire(t *testing.T) {
 	a.must("POST", "/v1/queues", `{"name":"q"}`)
 	a.token = a.must("POST", "/v1/auth/api-keys", `{"can":["manage *"],"name":"lasting"}`).text("key")
 	first := a.keyed("q", testSend, "k")
-	a.node.advance(fsm.ResultLifetime - time.Second)
+	a.node.advance(limits.ResultLifetime - time.Second)
 	a.expectReplay(first, a.keyed("q", testSend, "k"))
 	a.node.advance(time.Second)
 	if r := a.keyed("q", testSend, "k"); r.status != 200 || r.header.Get("Idempotent-Replayed") != "" || r.body == first.body {
@@ -139,10 +140,10 @@ func TestIdempotencyKeysExpire(t *testing.T) {
 // A rejected send stores no result, so even a different request can use the key.
 func TestRejectedSendsCanBeRetried(t *testing.T) {
 	a := newStateAPI(t)
-	a.expectError(a.keyed("q", testSend, "k"), 404, fsm.CodeQueueNotFound)
+	a.expectError(a.keyed("q", testSend, "k"), 404, errcode.QueueNotFound)
 	a.must("POST", "/v1/queues", `{"name":"q","max_length":1}`)
 	a.must("POST", "/v1/queue/q", testSend)
-	a.expectError(a.keyed("q", testSend, "k"), 429, fsm.CodeQueueFull)
+	a.expectError(a.keyed("q", testSend, "k"), 429, errcode.QueueFull)
 	a.must("PATCH", "/v1/queues/q", `{"max_length":10}`)
 	first := a.keyed("q", otherSend, "k")
 	a.expectReplay(first, a.keyed("q", otherSend, "k"))
@@ -152,7 +153,7 @@ func TestRejectedSendsCanBeRetried(t *testing.T) {
 func TestIdempotencyKeysAreChecked(t *testing.T) {
 	a := newAPI(t)
 	a.must("POST", "/v1/queues", `{"name":"q"}`)
-	longest := strings.Repeat("k", fsm.MaxIdempotencyKeyBytes)
+	longest := strings.Repeat("k", limits.MaxIdempotencyKeyBytes)
 	for _, key := range []string{"k", "!", "~", longest, `"8e03978e-40d5-43dd-bc93-6894a57f9324"`, "a,b:c", "a b", "é"} {
 		r := a.keyed("q", testSend, key)
 		got := a.node.commands[len(a.node.commands)-1].GetSendMessage().GetIdempotencyKey()
@@ -162,7 +163,7 @@ func TestIdempotencyKeysAreChecked(t *testing.T) {
 	}
 	proposed := len(a.node.commands)
 	for _, keys := range [][]string{{""}, {longest + "k"}, {"a\tb"}, {"\x7f"}, {"\xe9"}, {"a", "b"}, {"a", ""}, {"", "a"}} {
-		r := a.expectError(a.keyed("q", testSend, keys...), 400, fsm.CodeInvalid)
+		r := a.expectError(a.keyed("q", testSend, keys...), 400, errcode.Invalid)
 		if detail := r.text("detail"); !strings.HasPrefix(detail, "Idempotency-Key must ") || r.text("outcome") != "not_applied" {
 			t.Errorf("%q: %s", keys, r.body)
 		}
@@ -197,7 +198,7 @@ func TestRetryAfterAnUnknownOutcome(t *testing.T) {
 	a := newStateAPI(t)
 	a.must("POST", "/v1/queues", `{"name":"q"}`)
 	node := a.server.node.(*stateNode)
-	node.lose = &fsm.Error{Code: cluster.CodeTimeout, Unknown: true}
+	node.lose = &errcode.Error{Code: cluster.CodeTimeout, Unknown: true}
 	if r := a.expectError(a.keyed("q", testSend, "k"), 503, cluster.CodeTimeout); r.text("outcome") != "unknown" {
 		t.Errorf("without a result: %s", r.body)
 	}

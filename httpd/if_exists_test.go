@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 )
 
 // unique returns the fields of a message with the key k.
@@ -46,17 +46,17 @@ func TestWrongIfExistsHasNoEffect(t *testing.T) {
 		{"fifo", `"MessageGroupId":"g",` + unique("x", "replace"), "IfExists can only be ignore"},
 		{"fifo", `"MessageGroupId":"g",` + unique("x", "update"), "IfExists can only be ignore"},
 	} {
-		a.rejectsWith(a.action(c.queue, "SendMessage", "%s", c.fields), 400, fsm.CodeInvalid, c.detail)
+		a.rejectsWith(a.action(c.queue, "SendMessage", "%s", c.fields), 400, errcode.Invalid, c.detail)
 		a.rejectsWith(a.action("q", "DeleteMessage", `"ReceiptHandle":%q,"Send":[{"Queue":"q","MessageBody":"x"},{"Queue":%q,%s}]`,
-			h, c.queue, c.fields), 400, fsm.CodeInvalid, c.detail)
+			h, c.queue, c.fields), 400, errcode.Invalid, c.detail)
 		schedule := fmt.Sprintf(`{"name":"s","cron":"0 0 * * *","queue":%q,"message":{%s}}`, c.queue, c.fields)
-		a.rejectsWith(a.do("POST", "/v1/schedules", schedule), 400, fsm.CodeInvalid, c.detail)
+		a.rejectsWith(a.do("POST", "/v1/schedules", schedule), 400, errcode.Invalid, c.detail)
 		if r := a.action(c.queue, "SendMessageBatch", `"Entries":[{"Id":"a",%s}]`, c.fields); !strings.Contains(r.body, c.detail) {
 			t.Errorf("a batch with %s: %s", c.fields, r.body)
 		}
 	}
 	set := `{"name":"s","queue":"q","message":{"MessageBody":"x","IfExists":"ignore"}}`
-	a.rejectsWith(a.do("POST", "/v1/sets", set), 400, fsm.CodeInvalid, "message.IfExists must not be given")
+	a.rejectsWith(a.do("POST", "/v1/sets", set), 400, errcode.Invalid, "message.IfExists must not be given")
 	a.expectStored("q", 1)
 	a.expectStored("fifo", 0)
 	a.shows(a.action("fifo", "SendMessage", `"MessageGroupId":"g",%s`, unique("x", "ignore")), `{"status":"sent"}`)
@@ -78,7 +78,7 @@ func TestRetriedReplacementReplacesNothing(t *testing.T) {
 	first := a.keyed("q", request, "i")
 	a.sendUnique("2", "replace")
 	a.expectReplay(first, a.keyed("q", request, "i"))
-	a.expectError(a.keyed("q", strings.Replace(request, "replace", "update", 1), "i"), 409, fsm.CodeKeyReused)
+	a.expectError(a.keyed("q", strings.Replace(request, "replace", "update", 1), "i"), 409, errcode.KeyReused)
 	a.showsJob(a.action("q", "PeekMessage", `"Filter":{"State":"any"}`), `"Body":"2"`)
 }
 
@@ -98,14 +98,14 @@ func TestEndedFindsADeadJob(t *testing.T) {
 	a.pass(time.Minute)
 	a.showsJob(a.action("q", "PeekMessage", key), `"MessageId":"`+id+`"`)
 	a.shows(a.action("q", "ReturnMessage", `"ReceiptHandle":%q,"Dead":true`, h), `{"State":"dead"}`)
-	a.rejectsWith(a.action("q", "PeekMessage", key), 404, fsm.CodeMessageNotFound, "With Ended")
+	a.rejectsWith(a.action("q", "PeekMessage", key), 404, errcode.MessageNotFound, "With Ended")
 	a.showsJob(a.action("q", "PeekMessage", ended), `"State":"dead"`)
 	for _, action := range []string{"PeekMessage", "DeleteMessage", "ReturnMessage"} {
-		a.rejectsWith(a.action("q", action, `"MessageId":%q,"Ended":true`, id), 400, fsm.CodeInvalid, "Ended must be given only with")
+		a.rejectsWith(a.action("q", action, `"MessageId":%q,"Ended":true`, id), 400, errcode.Invalid, "Ended must be given only with")
 	}
 	a.as(a.keyWith("send q", "receive q"), func() {
-		a.rejectsWith(a.action("q", "DeleteMessage", ended), 403, fsm.CodeForbidden, "manage q")
-		a.rejectsWith(a.action("q", "DeleteMessageBatch", `"Entries":[{"Id":"a",%s}]`, ended), 403, fsm.CodeForbidden, "manage q")
+		a.rejectsWith(a.action("q", "DeleteMessage", ended), 403, errcode.Forbidden, "manage q")
+		a.rejectsWith(a.action("q", "DeleteMessageBatch", `"Entries":[{"Id":"a",%s}]`, ended), 403, errcode.Forbidden, "manage q")
 	})
 	a.shows(a.action("q", "ReturnMessage", ended+`,"Dead":true`), `{"State":"dead"}`)
 	a.shows(a.action("q", "DeleteMessage", ended), `{}`)
@@ -128,8 +128,8 @@ func TestRatesOfAPeriod(t *testing.T) {
 	a := newQueueAPI(t, `,"max_per_period_per_group":1,"rate_period":100`)
 	for _, wrong := range []string{`"rate_period":0`, `"rate_period":86401`, `"max_per_period":-1`, `"max_per_period_per_group":1.5`} {
 		name, _, _ := strings.Cut(wrong[1:], `"`)
-		a.rejectsWith(a.do("POST", "/v1/queues", `{"name":"new",`+wrong+`}`), 400, fsm.CodeInvalid, name+" must")
-		a.rejectsWith(a.do("PATCH", "/v1/queues/q", `{`+wrong+`}`), 400, fsm.CodeInvalid, name+" must")
+		a.rejectsWith(a.do("POST", "/v1/queues", `{"name":"new",`+wrong+`}`), 400, errcode.Invalid, name+" must")
+		a.rejectsWith(a.do("PATCH", "/v1/queues/q", `{`+wrong+`}`), 400, errcode.Invalid, name+" must")
 	}
 	a.startJob("q", `,"MessageGroupId":"g"`)
 	if r := a.must("GET", "/v1/queues/q/groups", ""); !strings.Contains(r.body, `"limited_until":"2027-01-15T08:01:4`) {
@@ -143,7 +143,7 @@ func TestFilterBySentAfter(t *testing.T) {
 	a.pass(time.Minute)
 	id, _ := a.startJob("q", "")
 	a.showsJob(a.action("q", "PeekMessage", `"Filter":{"SentAfter":"2027-01-15T08:01:00Z"}`), `"MessageId":"`+id+`"`)
-	a.rejectsWith(a.action("q", "PeekMessage", `"Filter":{"SentAfter":"1h"}`), 400, fsm.CodeInvalid, "Filter.SentAfter must be a time")
+	a.rejectsWith(a.action("q", "PeekMessage", `"Filter":{"SentAfter":"1h"}`), 400, errcode.Invalid, "Filter.SentAfter must be a time")
 	a.shows(a.action("q", "DeleteMessage", `"Filter":{"SentAfter":"2027-01-15T08:01:00Z"}`), `{}`)
 	a.shows(a.do("GET", "/v1/tasks", ""), `{"tasks":[{"filter":{"SentAfter":"2027-01-15T08:01:00Z"}}]}`)
 }
@@ -156,7 +156,7 @@ func TestFilterBySince(t *testing.T) {
 	const death = `"2027-01-15T08:00:10Z"`
 	a.showsJob(a.action("q", "PeekMessage", `"Filter":{"SinceAfter":`+death+`}`), `"MessageId":"`+id+`"`)
 	a.shows(a.action("q", "PeekMessage", `"Filter":{"SinceBefore":`+death+`}`), `{"Messages":[]}`)
-	a.rejectsWith(a.action("q", "PeekMessage", `"Filter":{"SinceBefore":"1h"}`), 400, fsm.CodeInvalid, "Filter.SinceBefore must be a time")
+	a.rejectsWith(a.action("q", "PeekMessage", `"Filter":{"SinceBefore":"1h"}`), 400, errcode.Invalid, "Filter.SinceBefore must be a time")
 	a.shows(a.action("q", "DeleteMessage", `"Filter":{"SinceBefore":`+death+`}`), `{}`)
 	a.shows(a.do("GET", "/v1/tasks", ""), `{"tasks":[{"filter":{"SinceBefore":`+death+`}}]}`)
 }
@@ -181,7 +181,7 @@ func TestFindJobs(t *testing.T) {
 		"id=x": "id must be the ID", "id=0": "id must be the ID", "id=1&group=g": "group must be given only with key",
 		"key=k&group=": "group must be 1 to", "key=k&after=a+b": "after must", "key=k&limit=1": "not a parameter",
 	} {
-		a.rejectsWith(find(query), 400, fsm.CodeInvalid, detail)
+		a.rejectsWith(find(query), 400, errcode.Invalid, detail)
 	}
 	if polls := usersOf(a.server.polls.Quota); polls != 0 {
 		t.Errorf("%d callers still have a poll", polls)
@@ -192,7 +192,7 @@ func (r *rig) replacedJob() {
 	p := r.dial()
 	p.send(`{$T,"SendMessage":[{"Number":1,$Q,%s},{"Number":2,$Q,"MessageBody":"x","IfExists":"ignore"}]}`, unique("1", "replace"))
 	p.expect(1, "")
-	p.expect(2, fsm.CodeInvalid)
+	p.expect(2, errcode.Invalid)
 	p.send(`{"Subscribe":[{"Number":3,$Q,"VisibilityTimeout":60,"Credit":2}]}`)
 	p.expectJobs(1)
 	p.send(`{$T,"ReturnMessage":[{"Number":4,$Q,"ReceiptHandle":%q,"Error":"e","DelaySeconds":0}]}`, p.jobs[0].ReceiptHandle)

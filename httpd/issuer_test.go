@@ -19,7 +19,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"github.com/fastqueue/fastqueue/cluster"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 )
 
 // testIssuer publishes one key, and signs tokens with it.
@@ -271,7 +271,7 @@ func (r *rig) tokensOfAnIssuer() {
 // A node that has just started may not know the rule yet, and a 401 would end a worker.
 func TestTokenWithoutKnownRuleNeedsTheLeader(t *testing.T) {
 	a, issuer, status := newIssuerAPI(t, "look *")
-	a.node.err = &fsm.Error{Code: cluster.CodeNoLeader}
+	a.node.err = &errcode.Error{Code: cluster.CodeNoLeader}
 	if got := status(issuer.token(a.node.Now(), map[string]any{"groups": "new"})); got != 503 {
 		t.Errorf("without a leader, the token gets %d", got)
 	}

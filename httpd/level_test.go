@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -25,7 +26,7 @@ func (n upgradingNode) Propose(ctx context.Context, c *fsmpb.Command) (*fsmpb.Re
 		return nil, err
 	}
 	if !fsm.Known(command, fsm.MinLevel) {
-		return nil, &fsm.Error{Code: fsm.CodeUpgradeUnfinished}
+		return nil, &errcode.Error{Code: errcode.UpgradeUnfinished}
 	}
 	return n.stateNode.Propose(ctx, c)
 }
@@ -71,7 +72,7 @@ func (r *rig) newFieldsDuringAnUpgrade() {
 	p.send(`{$T,"RenewLease":[{"Number":1,`+lease+`,"Step":{"Name":"a"}},{"Number":2,`+lease+`,"Step":{"Name":"b","ReplayMs":1000}},
 		{"Number":3,`+lease+`,"Step":{"Name":"c"}}]}`, receipt)
 	p.expect(1, "")
-	p.expect(2, fsm.CodeUpgradeUnfinished)
+	p.expect(2, errcode.UpgradeUnfinished)
 	p.expect(3, "")
 	r.showsJob(r.action(r.queue, "PeekMessage", `"Filter":{"State":"leased"}`), `"StepCount":2`)
 }

@@ -5,7 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // newLimiterAPI has the limiter api with these settings, and its members q and other.
@@ -93,28 +94,28 @@ func TestWrongUsesOfLimiters(t *testing.T) {
 		status       int
 		code, detail string
 	}{
-		{create + `"limited_by":"none"}`, 404, fsm.CodeQueueNotFound, "The limiter none does not exist"},
-		{create + `"limited_by":"q"}`, 400, fsm.CodeInvalid, "q is not one"},
-		{create + `"limited_by":"a b"}`, 400, fsm.CodeInvalid, "limited_by must be empty, or the name"},
-		{create + `"limited_by":"api","limiter":true}`, 400, fsm.CodeInvalid, "A limiter cannot have limited_by"},
-		{create + `"limited_by":"api","topic":true}`, 400, fsm.CodeInvalid, "limited_by would have no effect"},
-		{create + `"limited_by":"api","delete_when_idle":60}`, 400, fsm.CodeInvalid, "A temporary queue cannot"},
-		{create + `"dead_letter_queue":"api"}`, 400, fsm.CodeInvalid, "api is a limiter"},
-		{`PATCH /v1/queues/api {"max_attempts":3}`, 400, fsm.CodeInvalid, "A limiter cannot have max_attempts"},
-		{`PATCH /v1/queues/q {"limiter":true}`, 400, fsm.CodeInvalid, "cannot change"},
-		{`DELETE /v1/queues/api`, 409, fsm.CodeQueueInUse, "queues still use it (2)"},
-		{`POST /v1/queue/api {"Action":"SendMessage","MessageBody":"x"}`, 400, fsm.CodeInvalid, "api is a limiter"},
-		{`POST /v1/queue/api {"Action":"ReceiveMessage"}`, 400, fsm.CodeInvalid, "api is a limiter"},
+		{create + `"limited_by":"none"}`, 404, errcode.QueueNotFound, "The limiter none does not exist"},
+		{create + `"limited_by":"q"}`, 400, errcode.Invalid, "q is not one"},
+		{create + `"limited_by":"a b"}`, 400, errcode.Invalid, "limited_by must be empty, or the name"},
+		{create + `"limited_by":"api","limiter":true}`, 400, errcode.Invalid, "A limiter cannot have limited_by"},
+		{create + `"limited_by":"api","topic":true}`, 400, errcode.Invalid, "limited_by would have no effect"},
+		{create + `"limited_by":"api","delete_when_idle":60}`, 400, errcode.Invalid, "A temporary queue cannot"},
+		{create + `"dead_letter_queue":"api"}`, 400, errcode.Invalid, "api is a limiter"},
+		{`PATCH /v1/queues/api {"max_attempts":3}`, 400, errcode.Invalid, "A limiter cannot have max_attempts"},
+		{`PATCH /v1/queues/q {"limiter":true}`, 400, errcode.Invalid, "cannot change"},
+		{`DELETE /v1/queues/api`, 409, errcode.QueueInUse, "queues still use it (2)"},
+		{`POST /v1/queue/api {"Action":"SendMessage","MessageBody":"x"}`, 400, errcode.Invalid, "api is a limiter"},
+		{`POST /v1/queue/api {"Action":"ReceiveMessage"}`, 400, errcode.Invalid, "api is a limiter"},
 	} {
 		parts := append(strings.SplitN(c.request, " ", 3), "")
 		a.rejectsWith(a.do(parts[0], parts[1], parts[2]), c.status, c.code, c.detail)
 	}
-	a.rejectsWith(a.withRights("manage new").do("POST", "/v1/queues", `{"name":"new","limited_by":"api"}`), 403, fsm.CodeForbidden, `"send api"`)
+	a.rejectsWith(a.withRights("manage new").do("POST", "/v1/queues", `{"name":"new","limited_by":"api"}`), 403, errcode.Forbidden, `"send api"`)
 
-	for i := 2; i < fsm.MaxLimiterMembers; i++ {
+	for i := 2; i < limits.MaxLimiterMembers; i++ {
 		a.must("POST", "/v1/queues", fmt.Sprintf(`{"name":"q%d","limited_by":"api"}`, i))
 	}
-	a.rejectsWith(a.do("POST", "/v1/queues", `{"name":"new","limited_by":"api"}`), 409, fsm.CodeLimitReached, "has 100 members")
+	a.rejectsWith(a.do("POST", "/v1/queues", `{"name":"new","limited_by":"api"}`), 409, errcode.LimitReached, "has 100 members")
 }
 
 func TestSQSClientsCannotUseALimiter(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 )
 
@@ -24,29 +24,29 @@ func TestErrorsNameTheLimit(t *testing.T) {
 		part          func(int) string
 		request, body string
 	}{
-		{fsm.MaxMessageBytes, text, messages, `{"Action":"SendMessage","MessageBody":"#"}`},
-		{fsm.MaxBatchEntries, list(`{"Id":"e#","MessageBody":"x"}`), messages, `{"Action":"SendMessageBatch","Entries":[#]}`},
-		{fsm.MaxAttributes, list(`"a#":"x"`), messages, send + `"MessageAttributes":{#}}`},
-		{fsm.MaxPriority, strconv.Itoa, messages, send + `"Priority":#}`},
-		{fsm.MaxGroupBytes, text, messages, send + `"MessageGroupId":"#"}`},
-		{fsm.MaxKeyBytes, text, messages, send + `"MessageDeduplicationId":"#"}`},
-		{int(fsm.MaxDelay.Seconds()), strconv.Itoa, messages, send + `"DelaySeconds":#}`},
-		{int(fsm.MaxKeep.Seconds()), strconv.Itoa, messages, send + `"KeepSeconds":#}`},
-		{fsm.MaxReceive, strconv.Itoa, messages, receive + `"MaxNumberOfMessages":#}`},
-		{int(fsm.MaxWait.Seconds()), strconv.Itoa, messages, receive + `"WaitTimeSeconds":#}`},
-		{int(fsm.MaxVisibilityTimeout.Seconds()), strconv.Itoa, messages, receive + `"VisibilityTimeout":#}`},
-		{fsm.MaxWorkerBytes, text, messages, receive + `"Worker":"#"}`},
-		{fsm.MaxQueueNameBytes, text, "POST /v1/queues", `{"name":"#"}`},
-		{fsm.MaxTagNameBytes, text, "PATCH /v1/queues/q", `{"tags":{"#":"x"}}`},
-		{fsm.MaxTagValueBytes, text, "PATCH /v1/queues/q", `{"tags":{"a":"#"}}`},
-		{fsm.MaxAttributeBytes, text, "PATCH /v1/queues/q", `{"sqs_attributes":{"Policy":"#"}}`},
-		{fsm.MaxUserNameBytes, text, "POST /v1/auth/register", `{"username":"#","password":"a long password"}`},
-		{fsm.MaxAPIKeyNameBytes, text, "POST /v1/auth/api-keys", `{"can":["manage *"],"name":"#"}`},
-		{fsm.MaxAPIKeyDays, strconv.Itoa, "POST /v1/auth/api-keys", `{"can":["manage *"],"name":"days","expires_in_days":#}`},
-		{fsm.MaxRights, list(`"send q#"`), "POST /v1/auth/api-keys", `{"name":"rights","can":[#]}`},
-		{fsm.MaxIssuerRules, list(`{"claims":{"sub":"s#"},"can":["send q"]}`), "PUT /v1/auth/issuers/i", issuer},
-		{fsm.MaxScheduleBytes, text, "POST /v1/schedules", `{"name":"s","cron":"0 0 * * *","queue":"q","message":{"MessageBody":"#"}}`},
-		{fsm.MaxSetBytes, text, "POST /v1/sets", `{"name":"s","queue":"q","message":{"MessageBody":"#"}}`},
+		{limits.MaxMessageBytes, text, messages, `{"Action":"SendMessage","MessageBody":"#"}`},
+		{limits.MaxBatchEntries, list(`{"Id":"e#","MessageBody":"x"}`), messages, `{"Action":"SendMessageBatch","Entries":[#]}`},
+		{limits.MaxAttributes, list(`"a#":"x"`), messages, send + `"MessageAttributes":{#}}`},
+		{limits.MaxPriority, strconv.Itoa, messages, send + `"Priority":#}`},
+		{limits.MaxGroupBytes, text, messages, send + `"MessageGroupId":"#"}`},
+		{limits.MaxKeyBytes, text, messages, send + `"MessageDeduplicationId":"#"}`},
+		{int(limits.MaxDelay.Seconds()), strconv.Itoa, messages, send + `"DelaySeconds":#}`},
+		{int(limits.MaxKeep.Seconds()), strconv.Itoa, messages, send + `"KeepSeconds":#}`},
+		{limits.MaxReceive, strconv.Itoa, messages, receive + `"MaxNumberOfMessages":#}`},
+		{int(limits.MaxWait.Seconds()), strconv.Itoa, messages, receive + `"WaitTimeSeconds":#}`},
+		{int(limits.MaxVisibilityTimeout.Seconds()), strconv.Itoa, messages, receive + `"VisibilityTimeout":#}`},
+		{limits.MaxWorkerBytes, text, messages, receive + `"Worker":"#"}`},
+		{limits.MaxQueueNameBytes, text, "POST /v1/queues", `{"name":"#"}`},
+		{limits.MaxTagNameBytes, text, "PATCH /v1/queues/q", `{"tags":{"#":"x"}}`},
+		{limits.MaxTagValueBytes, text, "PATCH /v1/queues/q", `{"tags":{"a":"#"}}`},
+		{limits.MaxAttributeBytes, text, "PATCH /v1/queues/q", `{"sqs_attributes":{"Policy":"#"}}`},
+		{limits.MaxUserNameBytes, text, "POST /v1/auth/register", `{"username":"#","password":"a long password"}`},
+		{limits.MaxAPIKeyNameBytes, text, "POST /v1/auth/api-keys", `{"can":["manage *"],"name":"#"}`},
+		{limits.MaxAPIKeyDays, strconv.Itoa, "POST /v1/auth/api-keys", `{"can":["manage *"],"name":"days","expires_in_days":#}`},
+		{limits.MaxRights, list(`"send q#"`), "POST /v1/auth/api-keys", `{"name":"rights","can":[#]}`},
+		{limits.MaxIssuerRules, list(`{"claims":{"sub":"s#"},"can":["send q"]}`), "PUT /v1/auth/issuers/i", issuer},
+		{limits.MaxScheduleBytes, text, "POST /v1/schedules", `{"name":"s","cron":"0 0 * * *","queue":"q","message":{"MessageBody":"#"}}`},
+		{limits.MaxSetBytes, text, "POST /v1/sets", `{"name":"s","queue":"q","message":{"MessageBody":"#"}}`},
 	} {
 		method, path, _ := strings.Cut(test.request, " ")
 		with := func(n int) reply { return a.do(method, path, strings.Replace(test.body, "#", test.part(n), 1)) }
@@ -64,9 +64,9 @@ func TestErrorsNameTheLimitOfAJobsText(t *testing.T) {
 		limit         int
 		action, field string
 	}{
-		{fsm.MaxProgressBytes, "ChangeMessageVisibility", `"VisibilityTimeout":60,"Progress"`},
-		{fsm.MaxErrorBytes, "ReturnMessage", `"Error"`},
-		{fsm.MaxResultBytes, "DeleteMessage", `"Result"`},
+		{limits.MaxProgressBytes, "ChangeMessageVisibility", `"VisibilityTimeout":60,"Progress"`},
+		{limits.MaxErrorBytes, "ReturnMessage", `"Error"`},
+		{limits.MaxResultBytes, "DeleteMessage", `"Result"`},
 	} {
 		queue := test.action
 		a.must("POST", "/v1/queues", fmt.Sprintf(`{"name":%q}`, queue))
@@ -89,9 +89,9 @@ func TestFollowUpsAreLimited(t *testing.T) {
 	finish := func(n int) reply {
 		return a.action("q", "DeleteMessage", `"ReceiptHandle":%q,"Send":[%s]`, h, numbers(1, n, `{"Queue":"q","MessageBody":"#"}`))
 	}
-	expectLimit(t, "follow-up jobs", finish(fsm.MaxFollowUps+1), fsm.MaxFollowUps)
-	finish(fsm.MaxFollowUps)
-	a.expectStored("q", fsm.MaxFollowUps)
+	expectLimit(t, "follow-up jobs", finish(limits.MaxFollowUps+1), limits.MaxFollowUps)
+	finish(limits.MaxFollowUps)
+	a.expectStored("q", limits.MaxFollowUps)
 }
 
 func TestIssuersAreLimited(t *testing.T) {
@@ -99,10 +99,10 @@ func TestIssuersAreLimited(t *testing.T) {
 	issuer := func(i int) (method, path, body string) {
 		return "PUT", fmt.Sprint("/v1/auth/issuers/i", i), fmt.Sprintf(`{"url":"https://i%d.test","audience":"a","rules":[]}`, i)
 	}
-	for i := range fsm.MaxIssuers {
+	for i := range limits.MaxIssuers {
 		a.must(issuer(i))
 	}
-	expectLimit(t, "issuers", a.do(issuer(fsm.MaxIssuers)), fsm.MaxIssuers)
+	expectLimit(t, "issuers", a.do(issuer(limits.MaxIssuers)), limits.MaxIssuers)
 	a.must(issuer(0)) // a change needs no place
 }
 
@@ -113,10 +113,10 @@ func TestDeadLetterChainsAreLimited(t *testing.T) {
 		return "POST", "/v1/queues", fmt.Sprintf(`{"name":"q%d","dead_letter_queue":"q%d"}`, i, i-1)
 	}
 	a.must("POST", "/v1/queues", `{"name":"q1"}`)
-	for i := 2; i <= fsm.MaxDeadLetterChain; i++ {
+	for i := 2; i <= limits.MaxDeadLetterChain; i++ {
 		a.must(queue(i))
 	}
-	expectLimit(t, "dead-letter queues", a.do(queue(fsm.MaxDeadLetterChain+1)), fsm.MaxDeadLetterChain)
+	expectLimit(t, "dead-letter queues", a.do(queue(limits.MaxDeadLetterChain+1)), limits.MaxDeadLetterChain)
 }
 
 // expectLimit checks that a response rejects its request and has the limit as a word.

@@ -5,7 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
 )
 
 func TestSendBatchIsOneCommand(t *testing.T) {
@@ -14,12 +15,12 @@ func TestSendBatchIsOneCommand(t *testing.T) {
 	before := len(a.node.commands)
 	a.expect("POST", "/v1/queue/q", `{"Action":"SendMessageBatch","Entries":[{"Id":"x","MessageBody":"1"},
 		{"Id":"y-1","MessageBody":"2","MessageAttributes":{"k":"v"},"DelaySeconds":5},{"Id":"z_Z","MessageBody":"3"}]}`, 200,
-		`{"Successful":[{"Id":"x","MessageId":"`+fsm.MessageID(1)+`"},{"Id":"y-1","MessageId":"`+fsm.MessageID(2)+`"}],`+
+		`{"Successful":[{"Id":"x","MessageId":"`+jobid.Format(1)+`"},{"Id":"y-1","MessageId":"`+jobid.Format(2)+`"}],`+
 			`"Failed":[{"Id":"z_Z","Code":"queue_full","Message":"The queue has 2 messages, and its max_length is 2. Receive and delete messages, or raise max_length."}]}`)
 	if n := len(a.node.commands) - before; n != 1 {
 		t.Errorf("%d commands", n)
 	}
-	a.expectError(a.do("POST", "/v1/queue/q", testSend), 429, fsm.CodeQueueFull)
+	a.expectError(a.do("POST", "/v1/queue/q", testSend), 429, errcode.QueueFull)
 }
 
 func TestDeleteBatchReportsEachMessage(t *testing.T) {
@@ -57,7 +58,7 @@ func TestInvalidEntriesRejectTheBatch(t *testing.T) {
 		`{"Id":"1","MessageBody":"x","DelaySeconds":-1}`: "Entries[0].DelaySeconds must be a whole number from 0 to 315360000.",
 	} {
 		a := newAPI(t)
-		r := a.expectError(a.do("POST", "/v1/queue/q", `{"Action":"SendMessageBatch","Entries":[`+entries+`]}`), 400, fsm.CodeInvalid)
+		r := a.expectError(a.do("POST", "/v1/queue/q", `{"Action":"SendMessageBatch","Entries":[`+entries+`]}`), 400, errcode.Invalid)
 		if r.text("detail") != want || len(a.node.commands) != 0 {
 			t.Errorf("%s: got %s, want %s", entries, r.body, want)
 		}

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 )
 
 func TestDeadMessageMovesAndComesBack(t *testing.T) {
@@ -48,10 +48,10 @@ func TestMessageMovesOnlyToQueuesWithRoom(t *testing.T) {
 		code   string
 		detail string
 	}{
-		{`"Queue":"full"`, 429, fsm.CodeQueueFull, "The message was not moved, because the queue full has 1 messages, and its max_length is 1. Receive and delete messages there, or raise max_length."},
-		{`"Queue":"missing"`, 404, fsm.CodeQueueNotFound, "The message was not moved, because there is no queue missing. Create it, or choose another one."},
-		{`"Queue":"no name"`, 400, fsm.CodeInvalid, "Queue must be the name of a queue, 1 to 80 characters of A-Z, a-z, 0-9, _, - and dots, and no dot at the start."},
-		{`"Queue":"full","Dead":true`, 400, fsm.CodeInvalid, "Queue must not be given with Dead, because moved messages are ready."},
+		{`"Queue":"full"`, 429, errcode.QueueFull, "The message was not moved, because the queue full has 1 messages, and its max_length is 1. Receive and delete messages there, or raise max_length."},
+		{`"Queue":"missing"`, 404, errcode.QueueNotFound, "The message was not moved, because there is no queue missing. Create it, or choose another one."},
+		{`"Queue":"no name"`, 400, errcode.Invalid, "Queue must be the name of a queue, 1 to 80 characters of A-Z, a-z, 0-9, _, - and dots, and no dot at the start."},
+		{`"Queue":"full","Dead":true`, 400, errcode.Invalid, "Queue must not be given with Dead, because moved messages are ready."},
 	} {
 		r := a.expectError(a.do("POST", "/v1/queue/q", fmt.Sprintf(`{"Action":"ReturnMessage","MessageId":%q,%s}`, id, test.fields)), test.status, test.code)
 		if r.text("detail") != test.detail {
@@ -87,7 +87,7 @@ func TestDeadLetterQueueIsChecked(t *testing.T) {
 		{"PATCH", "/v1/queues/a", `{"dead_letter_queue":"no name"}`, "dead_letter_queue must be empty, or the name of a queue, 1 to 80 characters of"},
 		{"GET", "/v1/queues?dead_letter_queue=", "", "dead_letter_queue must be the name of a queue, 1 to 80 characters of"},
 	} {
-		r := a.expectError(a.do(test.method, test.path, test.body), 400, fsm.CodeInvalid)
+		r := a.expectError(a.do(test.method, test.path, test.body), 400, errcode.Invalid)
 		if !strings.HasPrefix(r.text("detail"), test.detail) {
 			t.Errorf("%s %s: %s", test.path, test.body, r.text("detail"))
 		}

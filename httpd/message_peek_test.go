@@ -10,8 +10,9 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fastqueue/fastqueue/cluster"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
 
@@ -106,17 +107,17 @@ func TestMessageIsNamedByItsID(t *testing.T) {
 	a, held := newNight(t)
 	a.expect("POST", "/v1/queue/q", `{"Action":"ReturnMessage","MessageId":"`+idPrefix+`1"}`, 200, `{"State":"ready"}`)
 	a.expect("POST", "/v1/queue/q", `{"Action":"ReturnMessage","MessageId":"2","DelaySeconds":60}`, 200, `{"State":"delayed","Until":"2027-01-15T08:01:02Z"}`)
-	a.expectError(a.do("POST", "/v1/queue/q", fmt.Sprintf(`{"Action":"DeleteMessage","ReceiptHandle":%q}`, held)), 404, fsm.CodeReceiptSuperseded)
+	a.expectError(a.do("POST", "/v1/queue/q", fmt.Sprintf(`{"Action":"DeleteMessage","ReceiptHandle":%q}`, held)), 404, errcode.ReceiptSuperseded)
 	a.expect("POST", "/v1/queue/q", `{"Action":"DeleteMessage","MessageId":"2"}`, 200, `{"message":"Message deleted successfully"}`)
-	a.expectError(a.do("POST", "/v1/queue/q", fmt.Sprintf(`{"Action":"DeleteMessage","ReceiptHandle":%q}`, held)), 404, fsm.CodeMessageNotFound)
+	a.expectError(a.do("POST", "/v1/queue/q", fmt.Sprintf(`{"Action":"DeleteMessage","ReceiptHandle":%q}`, held)), 404, errcode.MessageNotFound)
 	unknown := `{"Id":"b","Code":"message_not_found","Message":"Message not found. It was already deleted, or it belongs to another queue."}`
 	a.expect("POST", "/v1/queue/q", `{"Action":"ReturnMessageBatch","Entries":[{"Id":"a","MessageId":"4"},{"Id":"b","MessageId":"2"}]}`, 200,
 		`{"Successful":[{"Id":"a","State":"ready"}],"Failed":[`+unknown+`]}`)
 	a.expect("POST", "/v1/queue/q", `{"Action":"DeleteMessageBatch","Entries":[{"Id":"a","MessageId":"4"},{"Id":"b","MessageId":"ffffffffffffffff"}]}`, 200,
 		`{"Successful":[{"Id":"a"}],"Failed":[`+unknown+`]}`)
 	for _, action := range []string{"PeekMessage", "ReturnMessage", "DeleteMessage"} {
-		a.expectError(a.do("POST", "/v1/queue/q", `{"Action":"`+action+`","MessageId":"2"}`), 404, fsm.CodeMessageNotFound)
-		a.expectError(a.do("POST", "/v1/queue/other", `{"Action":"`+action+`","MessageId":"1"}`), 404, fsm.CodeQueueNotFound)
+		a.expectError(a.do("POST", "/v1/queue/q", `{"Action":"`+action+`","MessageId":"2"}`), 404, errcode.MessageNotFound)
+		a.expectError(a.do("POST", "/v1/queue/other", `{"Action":"`+action+`","MessageId":"1"}`), 404, errcode.QueueNotFound)
 	}
 }
 
@@ -172,9 +173,9 @@ func TestPeekSizeIsAnUpperBound(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := &fsmpb.PeekedMessage{Message: &fsmpb.Message{Content: content}, Worker: strings.Repeat("\x02", fsm.MaxWorkerBytes), UntilMs: 1, RenewedMs: 1}
+	m := &fsmpb.PeekedMessage{Message: &fsmpb.Message{Content: content}, Worker: strings.Repeat("\x02", limits.MaxWorkerBytes), UntilMs: 1, RenewedMs: 1}
 	for range 10 {
-		m.Failures = append(m.Failures, &fsmpb.Failure{UntilMs: 1, Worker: m.Worker, Error: strings.Repeat("\x03", fsm.MaxErrorBytes)})
+		m.Failures = append(m.Failures, &fsmpb.Failure{UntilMs: 1, Worker: m.Worker, Error: strings.Repeat("\x03", limits.MaxErrorBytes)})
 	}
 	found := &fsmpb.PeekResult{Messages: []*fsmpb.PeekedMessage{m, m, m}}
 	out, err := wire.PeekResponseOf(found)

@@ -7,7 +7,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 )
 
 // TestFailedMessageIsDelayedAndThenDead lets a message fail until it has no attempts left.
@@ -59,7 +59,7 @@ func TestErrorsOfABatchAreLimited(t *testing.T) {
 	for i := range 257 {
 		entries = append(entries, fmt.Sprintf(`{"Id":"%d","ReceiptHandle":"r","Error":"%04096d"}`, i, i))
 	}
-	r := a.expectError(a.do("POST", "/v1/queue/q", `{"Action":"ReturnMessageBatch","Entries":[`+strings.Join(entries, ",")+`]}`), 400, fsm.CodeInvalid)
+	r := a.expectError(a.do("POST", "/v1/queue/q", `{"Action":"ReturnMessageBatch","Entries":[`+strings.Join(entries, ",")+`]}`), 400, errcode.Invalid)
 	if r.text("detail") != "Entries must have at most 1048576 bytes of Error together; these have 1052672." || len(a.node.commands) > 0 {
 		t.Errorf("%d commands, %s", len(a.node.commands), r.body)
 	}
@@ -76,8 +76,8 @@ func TestReturnBatchReportsEachMessage(t *testing.T) {
 		`{"Successful":[{"Id":"3","State":"delayed","Until":"2027-01-15T08:01:00Z"}],"Failed":[`+
 			`{"Id":"1","Code":"receipt_superseded","Message":"The message was received again or returned by its ID. Use the newest receipt handle."},`+
 			`{"Id":"2","Code":"message_not_found","Message":"This cluster has not created this ReceiptHandle. Use the one from the response to ReceiveMessage, which has 38 characters."}]}`)
-	a.expectError(a.do("POST", "/v1/queue/q", `{"Action":"ReturnMessage","ReceiptHandle":"made up"}`), 404, fsm.CodeMessageNotFound)
-	a.expectError(a.do("POST", "/v1/queue/other", `{"Action":"ReturnMessage","ReceiptHandle":"made up"}`), 404, fsm.CodeQueueNotFound)
+	a.expectError(a.do("POST", "/v1/queue/q", `{"Action":"ReturnMessage","ReceiptHandle":"made up"}`), 404, errcode.MessageNotFound)
+	a.expectError(a.do("POST", "/v1/queue/other", `{"Action":"ReturnMessage","ReceiptHandle":"made up"}`), 404, errcode.QueueNotFound)
 }
 
 func TestJobThatHasNotBegunUsesNoRate(t *testing.T) {
@@ -90,7 +90,7 @@ func TestJobThatHasNotBegunUsesNoRate(t *testing.T) {
 		`"MessageId":"1"`, `"Filter":{"State":"any"}`, receipt + `"Error":"e"`, receipt + `"Dead":true`,
 		receipt + `"Queue":"other"`, receipt + `"Wait":{"Kind":"signal","Name":"n"}`,
 	} {
-		a.rejectsWith(a.action("q", "ReturnMessage", `%s,"NotBegun":true`, fields), 400, fsm.CodeInvalid, "NotBegun must be given only")
+		a.rejectsWith(a.action("q", "ReturnMessage", `%s,"NotBegun":true`, fields), 400, errcode.Invalid, "NotBegun must be given only")
 	}
 	a.shows(a.action("q", "ReturnMessage", `%s"NotBegun":true`, receipt), `{"State":"ready"}`)
 	h = handle(t, a.must("POST", "/v1/queue/q", `{"Action":"ReceiveMessage"}`))

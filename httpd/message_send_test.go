@@ -6,7 +6,9 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // TestFieldsOfAMessage sends all fields and reads them again.
@@ -45,13 +47,13 @@ func TestWrongFieldsOfAMessage(t *testing.T) {
 		`"MessageGroupId":17`:            "MessageGroupId must be a string.",
 		`"MessageDeduplicationId":""`:    "MessageDeduplicationId " + label,
 		`"MessageDeduplicationId":"é\n"`: "MessageDeduplicationId " + label,
-		`"MessageDeduplicationId":"` + strings.Repeat("a", fsm.MaxKeyBytes+1) + `"`: "MessageDeduplicationId " + label,
+		`"MessageDeduplicationId":"` + strings.Repeat("a", limits.MaxKeyBytes+1) + `"`: "MessageDeduplicationId " + label,
 	} {
-		if r := a.expectError(a.do("POST", "/v1/queue/q", `{"Action":"SendMessage","MessageBody":"x",`+field+`}`), 400, fsm.CodeInvalid); r.text("detail") != want {
+		if r := a.expectError(a.do("POST", "/v1/queue/q", `{"Action":"SendMessage","MessageBody":"x",`+field+`}`), 400, errcode.Invalid); r.text("detail") != want {
 			t.Errorf("%s: %s, want %s", field, r.text("detail"), want)
 		}
 		batch := `{"Action":"SendMessageBatch","Entries":[{"Id":"1","MessageBody":"x",` + field + `}]}`
-		if r := a.expectError(a.do("POST", "/v1/queue/q", batch), 400, fsm.CodeInvalid); r.text("detail") != "Entries[0]."+want {
+		if r := a.expectError(a.do("POST", "/v1/queue/q", batch), 400, errcode.Invalid); r.text("detail") != "Entries[0]."+want {
 			t.Errorf("%s: %s, want Entries[0].%s", batch, r.text("detail"), want)
 		}
 	}
@@ -59,8 +61,8 @@ func TestWrongFieldsOfAMessage(t *testing.T) {
 
 // The result of a command counts only plain messages. Duplicates and invalid messages are exceptions.
 func TestResultsOfABatch(t *testing.T) {
-	full := &fsmpb.Error{Code: fsm.CodeQueueFull, Count: 5, Limit: 5}
-	wrong := &fsmpb.Error{Code: fsm.CodeInvalid}
+	full := &fsmpb.Error{Code: errcode.QueueFull, Count: 5, Limit: 5}
+	wrong := &fsmpb.Error{Code: errcode.Invalid}
 	sent := &fsmpb.SendResult{First: 100, Stored: 2, Error: full, Exceptions: []*fsmpb.SendException{
 		{Index: 0, Duplicate: 7}, {Index: 2, Error: wrong}, {Index: 4, Duplicate: 101},
 	}}
@@ -79,7 +81,7 @@ func TestFollowUpsRejectUnknownFields(t *testing.T) {
 	a.must("POST", "/v1/queue/q", testSend)
 	h := handle(t, a.must("POST", "/v1/queue/q", `{"Action":"ReceiveMessage"}`))
 	r := a.do("POST", "/v1/queue/q", fmt.Sprintf(`{"Action":"DeleteMessage","ReceiptHandle":%q,"x":1,"Send":[{"Queue":"q","MessageBody":"b","DelaySecond":5}]}`, h))
-	if a.expectError(r, 400, fsm.CodeInvalid); !strings.HasPrefix(r.text("detail"), "Send[0].DelaySecond is not a field of this request. Allowed fields: Queue, MessageBody,") {
+	if a.expectError(r, 400, errcode.Invalid); !strings.HasPrefix(r.text("detail"), "Send[0].DelaySecond is not a field of this request. Allowed fields: Queue, MessageBody,") {
 		t.Errorf("got %s", r.body)
 	}
 }
@@ -98,7 +100,7 @@ func TestNamesOfAMessage(t *testing.T) {
 		`"MessageDeduplicationId":"k","MessageGroupId":"\n"`: "MessageGroupId must be 1 to 128 bytes of printable UTF-8.",
 		`"MessageGroupId":"g","Filter":{"State":"any"}`:      "MessageGroupId must be part of Filter to select a group, or be given with MessageDeduplicationId.",
 	} {
-		r := a.expectError(a.do("POST", "/v1/queue/q", `{"Action":"DeleteMessage",`+fields+`}`), 400, fsm.CodeInvalid)
+		r := a.expectError(a.do("POST", "/v1/queue/q", `{"Action":"DeleteMessage",`+fields+`}`), 400, errcode.Invalid)
 		if r.text("detail") != want {
 			t.Errorf("%s: %s, want %s", fields, r.text("detail"), want)
 		}

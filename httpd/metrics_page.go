@@ -14,8 +14,10 @@ import (
 	"github.com/prometheus/common/expfmt"
 
 	"github.com/fastqueue/fastqueue/auth"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
+	"github.com/fastqueue/fastqueue/fsm/rights"
 	"github.com/fastqueue/fastqueue/httpd/internal/api"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/metrics"
@@ -28,9 +30,9 @@ type Metrics struct{ counters *metrics.Metrics }
 func NewMetrics(registry *prometheus.Registry) *Metrics { return &Metrics{metrics.New(registry)} }
 
 // maxGlobBytes limits ?queue. No queue name is longer.
-const maxGlobBytes = fsm.MaxQueueNameBytes
+const maxGlobBytes = limits.MaxQueueNameBytes
 
-var metricsRight = &fsmpb.Right{Verb: fsmpb.Verb_LOOK, Pattern: fsm.AnyQueue}
+var metricsRight = &fsmpb.Right{Verb: fsmpb.Verb_LOOK, Pattern: rights.AnyQueue}
 
 // showMetrics returns all metrics in the text format of Prometheus, or with ?queue=GLOB only those
 // of matching queues. It works without a leader.
@@ -49,7 +51,7 @@ func (s *Server) showMetrics(ctx context.Context, r *api.Request) (any, error) {
 	defer place.Release()
 	end, ok := s.scraping.Turn(ctx, r.Caller.ID) // one at a time, because there can be 100,000 queues
 	if !ok {
-		return nil, &fsm.Error{Code: auth.CodeBusy, Detail: "The metrics are being read by others at the moment. Read them less often."}
+		return nil, &errcode.Error{Code: auth.CodeBusy, Detail: "The metrics are being read by others at the moment. Read them less often."}
 	}
 	defer end()
 	if s.certificate != nil {

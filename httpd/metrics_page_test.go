@@ -16,7 +16,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/cluster"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/httpd/internal/api"
 )
@@ -52,7 +52,7 @@ const (
 func TestWhoMayReadMetrics(t *testing.T) {
 	a := newStateAPI(t)
 	key := a.must("POST", "/v1/auth/api-keys", `{"can":["manage *"],"name":"prometheus"}`).text("key")
-	a.node.err = &fsm.Error{Code: cluster.CodeNoLeader} // the leader must not be needed
+	a.node.err = &errcode.Error{Code: cluster.CodeNoLeader} // the leader must not be needed
 	deleted := a.tokenFor(&fsmpb.User{Id: 77, Name: "gone", Version: 1})
 	for _, test := range []struct {
 		name, from, to string
@@ -89,7 +89,7 @@ func TestWhoMayReadMetrics(t *testing.T) {
 // Such a node cannot check credentials, but local requests work.
 func TestMetricsOfANodeWithoutState(t *testing.T) {
 	a := newAPI(t)
-	none := &fsm.Error{Code: cluster.CodeNoLeader}
+	none := &errcode.Error{Code: cluster.CodeNoLeader}
 	a.node.err, a.node.staleErr, a.node.keysErr = none, none, none
 	if w := a.scrape("", fromHere, here); w.Code != 200 {
 		t.Errorf("the same machine gets %d %s", w.Code, w.Body)
@@ -198,7 +198,7 @@ func TestMetricsAreReadOneAtATime(t *testing.T) {
 	}
 	r := httptest.NewRequest("GET", "/metrics", nil)
 	a.server.metricsOpen = true
-	if _, err := a.server.showMetrics(ctx, &api.Request{HTTP: r, Ctx: ctx}); !fsm.HasCode(err, auth.CodeBusy) {
+	if _, err := a.server.showMetrics(ctx, &api.Request{HTTP: r, Ctx: ctx}); !errcode.Has(err, auth.CodeBusy) {
 		t.Errorf("a second reader gets %v", err)
 	}
 	end()

@@ -14,7 +14,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/cluster"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/httpd/internal/api"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
@@ -137,7 +137,7 @@ func TestMetricsOfMessages(t *testing.T) {
 		a.must("POST", "/v1/queue/q", testSend)
 		a.must("POST", "/v1/queue/q", `{"Action":"SendMessageBatch","Entries":[{"Id":"a","MessageBody":"x"},{"Id":"b","MessageBody":"y","MessageDeduplicationId":"k"},
 			{"Id":"again","MessageBody":"y","MessageDeduplicationId":"k"},{"Id":"full","MessageBody":"z"}]}`)
-		a.expectError(a.do("POST", "/v1/queue/q", testSend), 429, fsm.CodeQueueFull)
+		a.expectError(a.do("POST", "/v1/queue/q", testSend), 429, errcode.QueueFull)
 	})
 	a.node.advance(7 * time.Second)
 	var first string
@@ -153,7 +153,7 @@ func TestMetricsOfMessages(t *testing.T) {
 	})
 	a.moved("messages_", map[string]float64{"messages_deleted_total": 1}, func() {
 		a.must("POST", "/v1/queue/q", fmt.Sprintf(`{"Action":"DeleteMessage","ReceiptHandle":%q}`, first))
-		a.expectError(a.do("POST", "/v1/queue/q", fmt.Sprintf(`{"Action":"DeleteMessage","ReceiptHandle":%q}`, first)), 404, fsm.CodeMessageNotFound)
+		a.expectError(a.do("POST", "/v1/queue/q", fmt.Sprintf(`{"Action":"DeleteMessage","ReceiptHandle":%q}`, first)), 404, errcode.MessageNotFound)
 	})
 	a.node.advance(time.Minute)
 	a.moved("time_in_queue_seconds", nil, func() {
@@ -249,8 +249,8 @@ func TestMetricsOfRejectedRequests(t *testing.T) {
 		reason string
 		err    error
 	}{
-		{"overload", &fsm.Error{Code: cluster.CodeOverloaded}},
-		{"disk_low", &fsm.Error{Code: cluster.CodeDiskLow}},
+		{"overload", &errcode.Error{Code: cluster.CodeOverloaded}},
+		{"disk_low", &errcode.Error{Code: cluster.CodeDiskLow}},
 	} {
 		a.node.err = test.err
 		a.moved("http_rejected", map[string]float64{fmt.Sprintf("http_rejected_total{reason=%q}", test.reason): 1}, func() {
@@ -262,7 +262,7 @@ func TestMetricsOfRejectedRequests(t *testing.T) {
 		a.expectError(a.do("POST", "/v1/queue/q", strings.Repeat(" ", wire.MaxBodyBytes+1)), 413, apierror.CodeBodyTooLarge)
 	})
 	a.moved("http_rejected", map[string]float64{`http_rejected_total{reason="busy"}`: 1}, func() {
-		a.server.countResponse(&api.Request{}, &fsm.Error{Code: auth.CodeBusy}, response{status: 429})
+		a.server.countResponse(&api.Request{}, &errcode.Error{Code: auth.CodeBusy}, response{status: 429})
 	})
 	a.moved("http_rejected", nil, func() { a.do("POST", "/v1/queue/q", `{"Action":"Brew"}`) })
 }
@@ -291,10 +291,10 @@ func TestMetricsOfUnknownOutcomes(t *testing.T) {
 	a := newAPI(t)
 	a.must("POST", "/v1/queues", `{"name":"q"}`)
 	a.moved("unknown_outcome", map[string]float64{"unknown_outcome_total": 1}, func() {
-		a.node.err = &fsm.Error{Code: cluster.CodeTimeout, Unknown: true}
+		a.node.err = &errcode.Error{Code: cluster.CodeTimeout, Unknown: true}
 		a.do("POST", "/v1/queue/q", testSend)
 		a.do("GET", "/v1/queues", "") // reads have no outcome
-		a.node.err = &fsm.Error{Code: cluster.CodeNoLeader}
+		a.node.err = &errcode.Error{Code: cluster.CodeNoLeader}
 		a.do("POST", "/v1/queue/q", testSend)
 	})
 }

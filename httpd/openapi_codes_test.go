@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 )
 
@@ -16,7 +16,7 @@ func TestEveryCodeIsDocumented(t *testing.T) {
 	documented := statusesOfCodes(t)
 	statuses := map[string]int{}
 	for code, x := range apierror.Explanations {
-		statuses[(&fsm.Error{Code: code}).PublicCode()] = x.Status
+		statuses[(&errcode.Error{Code: code}).PublicCode()] = x.Status
 	}
 	for _, code := range slices.Sorted(maps.Keys(statuses)) {
 		status := statuses[code]

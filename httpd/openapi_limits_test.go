@@ -8,7 +8,8 @@ import (
 
 	"github.com/getkin/kin-openapi/openapi3"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/limits"
+	"github.com/fastqueue/fastqueue/fsm/setting"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
@@ -17,34 +18,34 @@ import (
 func TestLimitsInSentences(t *testing.T) {
 	text := strings.Join(strings.Fields(string(openAPIText)), " ")
 	for sentence, ok := range map[string]bool{
-		"The access token is valid for 15 minutes":                       fsm.AccessTokenLife == 15*time.Minute,
-		"The refresh token is valid for 7 days":                          fsm.RefreshTokenLife == 7*24*time.Hour,
-		"again within 10 seconds":                                        fsm.RefreshGrace == 10*time.Second,
-		"Keys are valid for 10 minutes":                                  fsm.ResultLifetime == 10*time.Minute,
-		"latest 10,000 keys of a user":                                   fsm.MaxIdempotencyKeys == 10_000,
-		"The cluster has 10,000 users":                                   fsm.MaxUsers == 10_000,
-		"The cluster has 100,000 queues":                                 fsm.MaxQueues == 100_000,
-		"A cluster can have 10,000 API keys":                             fsm.MaxAPIKeys == 10_000,
-		"A cluster can have 100 join tokens":                             fsm.MaxJoinKeys == 100,
-		"The cluster has 100,000 long polls":                             fsm.MaxLongPolls == 100_000,
-		"are listed for 7 days":                                          fsm.TaskLifetime == 7*24*time.Hour,
-		"1,000 tasks that have not ended":                                fsm.MaxTasks == 1_000,
-		"The maximum is ten years":                                       fsm.MaxDelay == 10*365*24*time.Hour,
-		"Body and attributes can have 1 MiB together":                    fsm.MaxMessageBytes == 1<<20,
-		"Their errors can have 1 MiB together":                           fsm.MaxMessageBytes == 1<<20,
-		"The received messages, at most 1 MiB":                           fsm.MaxReceiveBytes == 1<<20,
-		"A request examines up to 10,000 messages":                       fsm.MaxPeekExamined == 10_000,
-		"The default is 10,000":                                          fsm.QueueSettingOf("max_length").Default == 10_000,
-		"The default is 30":                                              fsm.QueueSettingOf("visibility_timeout").Default == 30,
-		"100,000 sets that have not ended":                               fsm.MaxSets == 100_000,
-		"100,000 waits for jobs and sets":                                fsm.MaxWaits == 100_000,
-		"Sets stay for 7 days":                                           fsm.SetLifetime == 7*24*time.Hour,
-		"nor its seal for a day":                                         fsm.SetIdleTime == 24*time.Hour,
-		"in up to 256 KiB":                                               fsm.MaxResultBytes == 256<<10,
-		"A job keeps its newest 1 MiB":                                   fsm.MaxOutputBytes == 1<<20,
-		"A text of up to 1 KiB":                                          fsm.MaxProgressBytes == 1<<10,
-		"For one message, from 0 to 20":                                  fsm.MaxWait == 20*time.Second,
-		"can have 16 KiB together":                                       fsm.MaxSetBytes == 16<<10,
+		"The access token is valid for 15 minutes":                       limits.AccessTokenLife == 15*time.Minute,
+		"The refresh token is valid for 7 days":                          limits.RefreshTokenLife == 7*24*time.Hour,
+		"again within 10 seconds":                                        limits.RefreshGrace == 10*time.Second,
+		"Keys are valid for 10 minutes":                                  limits.ResultLifetime == 10*time.Minute,
+		"latest 10,000 keys of a user":                                   limits.MaxIdempotencyKeys == 10_000,
+		"The cluster has 10,000 users":                                   limits.MaxUsers == 10_000,
+		"The cluster has 100,000 queues":                                 limits.MaxQueues == 100_000,
+		"A cluster can have 10,000 API keys":                             limits.MaxAPIKeys == 10_000,
+		"A cluster can have 100 join tokens":                             limits.MaxJoinKeys == 100,
+		"The cluster has 100,000 long polls":                             limits.MaxLongPolls == 100_000,
+		"are listed for 7 days":                                          limits.TaskLifetime == 7*24*time.Hour,
+		"1,000 tasks that have not ended":                                limits.MaxTasks == 1_000,
+		"The maximum is ten years":                                       limits.MaxDelay == 10*365*24*time.Hour,
+		"Body and attributes can have 1 MiB together":                    limits.MaxMessageBytes == 1<<20,
+		"Their errors can have 1 MiB together":                           limits.MaxMessageBytes == 1<<20,
+		"The received messages, at most 1 MiB":                           limits.MaxReceiveBytes == 1<<20,
+		"A request examines up to 10,000 messages":                       limits.MaxPeekExamined == 10_000,
+		"The default is 10,000":                                          setting.Named("max_length").Default == 10_000,
+		"The default is 30":                                              setting.Named("visibility_timeout").Default == 30,
+		"100,000 sets that have not ended":                               limits.MaxSets == 100_000,
+		"100,000 waits for jobs and sets":                                limits.MaxWaits == 100_000,
+		"Sets stay for 7 days":                                           limits.SetLifetime == 7*24*time.Hour,
+		"nor its seal for a day":                                         limits.SetIdleTime == 24*time.Hour,
+		"in up to 256 KiB":                                               limits.MaxResultBytes == 256<<10,
+		"A job keeps its newest 1 MiB":                                   limits.MaxOutputBytes == 1<<20,
+		"A text of up to 1 KiB":                                          limits.MaxProgressBytes == 1<<10,
+		"For one message, from 0 to 20":                                  limits.MaxWait == 20*time.Second,
+		"can have 16 KiB together":                                       limits.MaxSetBytes == 16<<10,
 		"more than 8 MiB (messages and declarations)":                    wire.MaxBodyBytes == 8<<20,
 		"64 KiB (other requests) or 8 KiB (requests without credentials": wire.MaxSmallBodyBytes == 64<<10 && wire.MaxPublicBodyBytes == 8<<10,
 	} {

@@ -5,7 +5,7 @@ package httpd
 import (
 	"crypto/rand"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
 
@@ -37,7 +37,7 @@ func (r *rig) waitsForOutput() {
 
 	plain, h := r.startJob(r.queue, "")
 	r.shows(r.writeOutput(r.queue, h, 0, "x"), `{}`)
-	r.rejectsWith(r.beginWait(`"MessageId":%q,"OutputAfter":0`, plain)(), 400, fsm.CodeInvalid, "KeepSeconds")
+	r.rejectsWith(r.beginWait(`"MessageId":%q,"OutputAfter":0`, plain)(), 400, errcode.Invalid, "KeepSeconds")
 	r.showsJob(r.readOutput(r.queue, plain, 0), `"Output":[{"Text":"x"}]`)
 }
 

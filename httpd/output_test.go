@@ -4,7 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 func (a *testAPI) readOutput(queue, id string, after int) reply {
@@ -17,7 +18,7 @@ func TestOutputIsValidated(t *testing.T) {
 	a := newStateAPI(t)
 	a.must("POST", "/v1/queues", `{"name":"q"}`)
 	id, h := a.startJob("q", kept)
-	lease, longest := `"ReceiptHandle":"`+h+`","VisibilityTimeout":600,`, strings.Repeat("x", fsm.MaxOutputWriteBytes)
+	lease, longest := `"ReceiptHandle":"`+h+`","VisibilityTimeout":600,`, strings.Repeat("x", limits.MaxOutputWriteBytes)
 	batch := `"Entries":[` + numbers(1, 5, `{"Id":"#","ReceiptHandle":"`+h+`",FIELDS"Output":{"Offset":0,"Text":"`+longest+`"}}`) + `]`
 	for _, c := range []struct{ action, fields, detail string }{
 		{"ChangeMessageVisibility", lease + `"Output":{"Text":"x"}`, "Output.Offset must be given"},
@@ -33,7 +34,7 @@ func TestOutputIsValidated(t *testing.T) {
 		{"PeekMessage", `"MessageId":"` + id + `","Explain":true,"OutputAfter":0`, "OutputAfter must be given only"},
 		{"PeekMessage", `"MessageId":"` + id + `","OutputAfter":-1`, "OutputAfter must be a whole number"},
 	} {
-		a.rejectsWith(a.action("q", c.action, "%s", c.fields), 400, fsm.CodeInvalid, c.detail)
+		a.rejectsWith(a.action("q", c.action, "%s", c.fields), 400, errcode.Invalid, c.detail)
 	}
 	a.showsJob(a.readOutput("q", id, 0), `"State":"leased","Output":[]`)
 

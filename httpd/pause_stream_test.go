@@ -7,7 +7,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 )
 
 func (r *rig) pauses() {
@@ -17,14 +17,14 @@ func (r *rig) pauses() {
 	r.fill(1)
 	_, plain := p.nextJob()
 	p.send(renewalFrame, 2, plain, pauseOf("all", 9))
-	p.expect(2, fsm.CodeInvalid)
+	p.expect(2, errcode.Invalid)
 	for range 2 { // the session knows the repeats
 		p.send(renewalFrame, 3, plain, pauseOf("group", 600))
 		p.expect(3, "")
 		p.send(renewalFrame, 4, grouped, pauseOf("group", secondsOfYear))
-		p.expectWarning(4, fsm.WarnPauseShortened)
+		p.expectWarning(4, errcode.WarnPauseShortened)
 		p.send(returnFrame, 5, plain, pauseOf("queue", secondsOfYear))
-		p.expectWarning(5, fsm.WarnPauseShortened)
+		p.expectWarning(5, errcode.WarnPauseShortened)
 	}
 	p.send(`{$T,"SendMessage":[{"Number":6,$Q,"MessageBody":"x"%s}]}`, inGroupA)
 	p.expect(6, "")
@@ -39,7 +39,7 @@ func (r *rig) pauses() {
 	r.must("PATCH", "/v1/queues/"+r.queue, `{"lift_pauses":true}`)
 	p.expectJobs(3)
 	p.send(renewalFrame, 7, plain, pauseOf("queue", 600))
-	p.expect(7, fsm.CodeReceiptSuperseded)
+	p.expect(7, errcode.ReceiptSuperseded)
 	if gauges = r.queueGauges(); gauges["pause_end_timestamp_seconds"]+gauges["paused_groups"] != 0 {
 		r.t.Errorf("the metrics after the lift: %v", gauges)
 	}

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 )
 
 const (
@@ -84,8 +84,8 @@ func TestJobPauseWithBadInput(t *testing.T) {
 		_, stale := a.startJob("q", "")
 		a.shows(a.action("q", "ReturnMessage", `"ReceiptHandle":%q`, stale), `{}`)
 		receipt := handle(t, a.action("q", "ReceiveMessage", `"Worker":"w"`))
-		a.expectCode(c.send(a, stale, pauseOf("queue", 9)), fsm.CodeReceiptSuperseded)
-		a.expectError(c.send(a.withRights("send q"), receipt, pauseOf("queue", 9)), 403, fsm.CodeForbidden)
+		a.expectCode(c.send(a, stale, pauseOf("queue", 9)), errcode.ReceiptSuperseded)
+		a.expectError(c.send(a.withRights("send q"), receipt, pauseOf("queue", 9)), 403, errcode.Forbidden)
 		for pause, detail := range map[string]string{
 			pauseOf("all", 9):                  "Pause.Scope must be queue or group",
 			pauseOf("queue", -1):               "Pause.Seconds must",
@@ -93,10 +93,10 @@ func TestJobPauseWithBadInput(t *testing.T) {
 			`"Pause":{"Scope":"queue"}`:        "Pause.Seconds must be given",
 			`"Pause":"queue"`:                  "Pause must",
 		} {
-			a.rejectsWith(c.send(a, receipt, pause), 400, fsm.CodeInvalid, detail)
+			a.rejectsWith(c.send(a, receipt, pause), 400, errcode.Invalid, detail)
 		}
 		a.expectNoPause()
-		a.expectCode(c.send(a, receipt, pauseOf("queue", secondsOfYear)), fsm.WarnPauseShortened)
+		a.expectCode(c.send(a, receipt, pauseOf("queue", secondsOfYear)), errcode.WarnPauseShortened)
 		a.shows(a.do("GET", "/v1/queues/q", ""), `{"pause":{"until":"2027-01-16T08:00:00Z"}}`)
 	})
 }
@@ -104,7 +104,7 @@ func TestJobPauseWithBadInput(t *testing.T) {
 func TestJobPauseNeedsAReceipt(t *testing.T) {
 	c := newCheckout(t)
 	for _, name := range []string{`"MessageId":"` + c.id + `"`, `"MessageDeduplicationId":"k"`, `"Filter":{"State":"dead"}`} {
-		c.rejectsWith(c.work("ReturnMessage", name+","+pauseOf("queue", 9)), 400, fsm.CodeInvalid, "only with ReceiptHandle")
+		c.rejectsWith(c.work("ReturnMessage", name+","+pauseOf("queue", 9)), 400, errcode.Invalid, "only with ReceiptHandle")
 	}
 	c.expectNoPause()
 }
@@ -119,7 +119,7 @@ func TestJobPauseIsLiftedOnlyOnPurpose(t *testing.T) {
 	if after := audit(); after != before {
 		t.Errorf("a pause is in the audit trail: %s", after)
 	}
-	a.expectError(worker.do("PATCH", "/v1/queues/q", `{"lift_pauses":true}`), 403, fsm.CodeForbidden)
+	a.expectError(worker.do("PATCH", "/v1/queues/q", `{"lift_pauses":true}`), 403, errcode.Forbidden)
 	a.must("PATCH", "/v1/queues/q", `{"paused":false,"lift_pauses":false}`)
 	a.shows(a.do("GET", "/v1/queues/q", ""), `{"pause":{"job":"`+id+`"}}`)
 

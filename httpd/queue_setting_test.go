@@ -6,7 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // TestSettingsAreStored sets each setting at the creation and again later.
@@ -42,7 +43,7 @@ func TestWrongSettings(t *testing.T) {
 	a := newStateAPI(t)
 	a.must("POST", "/v1/queues", `{"name":"q"}`)
 	var many []string
-	for i := range fsm.MaxTags + 1 {
+	for i := range limits.MaxTags + 1 {
 		many = append(many, fmt.Sprintf(`"%d":""`, i))
 	}
 	for field, want := range map[string]string{
@@ -61,7 +62,7 @@ func TestWrongSettings(t *testing.T) {
 		`"sqs_attributes":{"DelaySeconds":"5"}`:    "sqs_attributes must have only these attributes: FifoThroughputLimit, Kms",
 	} {
 		for _, r := range []reply{a.do("POST", "/v1/queues", `{"name":"new",`+field+`}`), a.do("PATCH", "/v1/queues/q", `{`+field+`}`)} {
-			if a.expectError(r, 400, fsm.CodeInvalid); !strings.HasPrefix(r.text("detail"), want) {
+			if a.expectError(r, 400, errcode.Invalid); !strings.HasPrefix(r.text("detail"), want) {
 				t.Errorf("%s: %s, want %s", field, r.text("detail"), want)
 			}
 		}
@@ -70,7 +71,7 @@ func TestWrongSettings(t *testing.T) {
 		`{"fifo":true}`:                          "fifo must not be given here, because it cannot change. Create another queue.",
 		`{"tags":{"a":"1"},"remove_tags":["a"]}`: "remove_tags must not have the tag a, which tags sets.",
 	} {
-		if r := a.expectError(a.do("PATCH", "/v1/queues/q", body), 400, fsm.CodeInvalid); r.text("detail") != want {
+		if r := a.expectError(a.do("PATCH", "/v1/queues/q", body), 400, errcode.Invalid); r.text("detail") != want {
 			t.Errorf("%s: %s, want %s", body, r.text("detail"), want)
 		}
 	}
@@ -101,7 +102,7 @@ func TestQueuesAreSelected(t *testing.T) {
 		"prefix=a b": "prefix must be the start of a queue name", "tag=": "tag must be a tag such as team=payments, or only its name.",
 		"tag==x": "tag must be a tag such as team=payments, or only its name.", "tags=a": `"tags" is not a parameter of this request; it has `,
 	} {
-		r := a.expectError(a.do("GET", "/v1/queues?"+strings.ReplaceAll(query, " ", "%20"), ""), 400, fsm.CodeInvalid)
+		r := a.expectError(a.do("GET", "/v1/queues?"+strings.ReplaceAll(query, " ", "%20"), ""), 400, errcode.Invalid)
 		if !strings.HasPrefix(r.text("detail"), want) {
 			t.Errorf("%s: %s, want %s", query, r.text("detail"), want)
 		}

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 )
 
 // readyAtField returns the field for a time in a zone other than UTC.
@@ -50,7 +50,7 @@ func TestRetryWithReadyAt(t *testing.T) {
 			a.expectReplay(first, a.keyed("q", fmt.Sprintf(send, `"ReadyAt":"`+at.UTC().Format(time.RFC3339)+`"`), "k"))
 		}
 		for _, other := range []string{readyAtField(at.Add(time.Second)), `"DelaySeconds":0`, `"DelaySeconds":60`} {
-			a.expectError(a.keyed("q", fmt.Sprintf(send, other), "k"), 409, fsm.CodeKeyReused)
+			a.expectError(a.keyed("q", fmt.Sprintf(send, other), "k"), 409, errcode.KeyReused)
 		}
 		a.expectStored("q", 1)
 	}
@@ -72,7 +72,7 @@ func TestWrongReadyAt(t *testing.T) {
 		{"/v1/queue/f", send + tomorrow + `}`, "cannot have Priority, DelaySeconds or ReadyAt"},
 		{"/v1/schedules", `{"name":"s","cron":"* * * * *","queue":"q","message":{"MessageBody":"x",` + tomorrow + `}}`, "message.ReadyAt is not a field"},
 	} {
-		if r := a.expectError(a.do("POST", c.path, c.body), 400, fsm.CodeInvalid); !strings.Contains(r.text("detail"), c.want) {
+		if r := a.expectError(a.do("POST", c.path, c.body), 400, errcode.Invalid); !strings.Contains(r.text("detail"), c.want) {
 			t.Errorf("%s: %s, want %s", c.body, r.text("detail"), c.want)
 		}
 	}

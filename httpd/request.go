@@ -18,7 +18,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/cluster"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/httpd/internal/api"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
@@ -63,7 +63,7 @@ func (s *Server) serve(rt *route) gin.HandlerFunc {
 func (s *Server) run(rt *route, r *api.Request) (value any, err error) {
 	defer func() {
 		if p := recover(); p != nil {
-			err = &fsm.Error{Code: auth.CodeInternal, Unknown: true, Cause: fmt.Errorf("panic: %v\n%s", p, debug.Stack())}
+			err = &errcode.Error{Code: auth.CodeInternal, Unknown: true, Cause: fmt.Errorf("panic: %v\n%s", p, debug.Stack())}
 		}
 	}()
 	defer r.Connection.Release()
@@ -71,7 +71,7 @@ func (s *Server) run(rt *route, r *api.Request) (value any, err error) {
 		return nil, err
 	}
 	if s.standby && !worksOnStandby(rt) {
-		return nil, &fsm.Error{Code: cluster.CodeStandby}
+		return nil, &errcode.Error{Code: cluster.CodeStandby}
 	}
 	if rt.kind == write {
 		checked := r.HTTP
@@ -81,7 +81,7 @@ func (s *Server) run(rt *route, r *api.Request) (value any, err error) {
 			checked = &post
 		}
 		if err := s.crossOrigin.Check(checked); err != nil {
-			return nil, &fsm.Error{Code: apierror.CodeForeignPage, Cause: err}
+			return nil, &errcode.Error{Code: apierror.CodeForeignPage, Cause: err}
 		}
 	}
 	switch {
@@ -157,7 +157,7 @@ func (s *Server) logRequest(r *api.Request, status int, err error, started time.
 		args = append(args, "error", err)
 	}
 	clientGone := r.Ctx.Err() != nil
-	logged := fsm.HasCode(err, auth.CodeIssuerUnavailable) // by auth, with a lower limit
+	logged := errcode.Has(err, auth.CodeIssuerUnavailable) // by auth, with a lower limit
 	if err != nil && status >= http.StatusInternalServerError && !clientGone && !logged {
 		limit := &s.rejections
 		if status == http.StatusInternalServerError {
@@ -191,7 +191,7 @@ func maxBodyOf(rt *route, r *api.Request) int64 {
 func (s *Server) readBody(rt *route, r *api.Request, b *bytes.Buffer) (held *quota.Holding, err error) {
 	held = &quota.Holding{Quota: s.bodies, User: r.Caller.ID}
 	if e := r.HTTP.Header.Get("Content-Encoding"); e != "" && e != "identity" {
-		return held, &fsm.Error{Code: apierror.CodeUnsupportedEncoding, Detail: "The body must not be compressed: send it without Content-Encoding."}
+		return held, &errcode.Error{Code: apierror.CodeUnsupportedEncoding, Detail: "The body must not be compressed: send it without Content-Encoding."}
 	}
 	limit := maxBodyOf(rt, r)
 	if err := wire.ReadInto(b, r.HTTP.Body, r.HTTP.ContentLength, limit, held); err != nil {
@@ -203,7 +203,7 @@ func (s *Server) readBody(rt *route, r *api.Request, b *bytes.Buffer) (held *quo
 	}
 	fields := wire.CountFields(r.Body)
 	if fields > wire.MaxBodyFields {
-		return held, &fsm.Error{Code: fsm.CodeInvalid, Detail: fmt.Sprintf("The body must have at most %d fields, those of inner objects included.", wire.MaxBodyFields)}
+		return held, &errcode.Error{Code: errcode.Invalid, Detail: fmt.Sprintf("The body must have at most %d fields, those of inner objects included.", wire.MaxBodyFields)}
 	}
 	if !held.Grow(held.N + int64(fields)*wire.FieldBytes) {
 		return held, wire.BodyError(wire.ErrBodiesFull, limit, s.bodies)
@@ -233,7 +233,7 @@ func (s *Server) countResponse(r *api.Request, err error, a response) {
 	if body, ok := a.value.(apierror.Body); ok && body.Outcome == apierror.OutcomeUnknown {
 		s.metrics.Unknown.Inc()
 	}
-	if e, ok := errors.AsType[*fsm.Error](err); ok {
+	if e, ok := errors.AsType[*errcode.Error](err); ok {
 		s.metrics.CountRejection(r.Caller.Method, e)
 	}
 }
@@ -248,12 +248,12 @@ func (s *Server) checkConnection(rt *route, r *api.Request) error {
 	case encrypted && (!s.certificate.wantsClientCertificates() || len(r.HTTP.TLS.PeerCertificates) > 0):
 	case auth.IsLocal(r.HTTP):
 	case encrypted:
-		return &fsm.Error{Code: apierror.CodeCertificateRequired}
+		return &errcode.Error{Code: apierror.CodeCertificateRequired}
 	case s.certificate == nil:
-		return &fsm.Error{Code: apierror.CodeHTTPSRequired, Detail: "This node has no certificate, so it serves only its own machine, under localhost. " +
+		return &errcode.Error{Code: apierror.CodeHTTPSRequired, Detail: "This node has no certificate, so it serves only its own machine, under localhost. " +
 			"Start it with --tls-cert and --tls-key, or with --plain-http if a load balancer encrypts."}
 	default:
-		return &fsm.Error{Code: apierror.CodeHTTPSRequired}
+		return &errcode.Error{Code: apierror.CodeHTTPSRequired}
 	}
 	return nil
 }

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/fastqueue/fastqueue/auth"
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/rights"
 	"github.com/fastqueue/fastqueue/httpd/console"
 	"github.com/fastqueue/fastqueue/httpd/internal/api"
 	"github.com/fastqueue/fastqueue/httpd/internal/quota"
@@ -38,7 +38,7 @@ func mayUseReserve(r *api.Request, full ...*quota.Quota) bool {
 	}
 	check := &fsmpb.Query_CheckPrincipal{CheckPrincipal: &fsmpb.CheckPrincipal{}}
 	found, err := r.Caller.ReadStale(r.Ctx, &fsmpb.Query{Op: check})
-	return err == nil && fsm.Allows(found.GetCaller().GetCan(), fsmpb.Verb_ADMIN, "")
+	return err == nil && rights.Allows(found.GetCaller().GetCan(), fsmpb.Verb_ADMIN, "")
 }
 
 // beginRead is Polls.Begin with the reserve. The caller must release the result.

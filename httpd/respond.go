@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/auth"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/httpd/console"
 	"github.com/fastqueue/fastqueue/httpd/internal/api"
 	clusterapi "github.com/fastqueue/fastqueue/httpd/internal/api/cluster"
@@ -132,7 +132,7 @@ func (s *Server) encode(b *bytes.Buffer, rt *route, r *api.Request, a response) 
 			err = addWarning(b, r.Warning)
 		}
 		if err != nil {
-			return nil, &fsm.Error{Code: auth.CodeInternal, Unknown: true, Cause: fmt.Errorf("encode response: %w", err)}
+			return nil, &errcode.Error{Code: auth.CodeInternal, Unknown: true, Cause: fmt.Errorf("encode response: %w", err)}
 		}
 		b.WriteByte('\n') // for terminals
 		text = b.Bytes()

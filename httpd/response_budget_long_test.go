@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/cluster"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 )
 
@@ -35,7 +35,7 @@ func heapInUse() uint64 {
 func TestMemoryForUnreadResponsesIsLimited(t *testing.T) {
 	const budget = 32 << 20
 	a := listening(t, Limits{ResponseBytes: budget})
-	a.store(strings.Repeat("\x01", fsm.MaxMessageBytes))
+	a.store(strings.Repeat("\x01", limits.MaxMessageBytes))
 	before := heapInUse()
 	conns := make([]net.Conn, 100)
 	for i := range conns {
@@ -57,7 +57,7 @@ func TestMemoryForUnreadResponsesIsLimited(t *testing.T) {
 		}
 	}
 	a.until("nothing is held", func() bool { return a.held() == 0 })
-	if got := a.must("POST", "/v1/queue/q", receiveAgain); len(got.body) < 6*fsm.MaxMessageBytes {
+	if got := a.must("POST", "/v1/queue/q", receiveAgain); len(got.body) < 6*limits.MaxMessageBytes {
 		t.Errorf("the response has %d bytes", len(got.body))
 	}
 	if held := a.held(); held != 0 {

@@ -18,8 +18,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fastqueue/fastqueue/cluster"
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/httpd/internal/api"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
@@ -73,7 +73,7 @@ func (a *testAPI) until(what string, condition func() bool) {
 // A receive waits for memory for a moment before it fails.
 func TestResponsesWaitForMemory(t *testing.T) {
 	a := listening(t, Limits{ResponseBytes: 32 << 20})
-	a.store(strings.Repeat("\x01", fsm.MaxMessageBytes))
+	a.store(strings.Repeat("\x01", limits.MaxMessageBytes))
 	other := quota.HeldMemory{}
 	if err := a.server.responses.Reserve(t.Context(), 1, &other, 20<<20); err != nil {
 		t.Fatal(err)
@@ -89,7 +89,7 @@ func TestResponsesWaitForMemory(t *testing.T) {
 
 func TestSlowReadersAreDisconnected(t *testing.T) {
 	a := listening(t, Limits{Response: 100 * time.Millisecond})
-	a.store(strings.Repeat("\x01", fsm.MaxMessageBytes))
+	a.store(strings.Repeat("\x01", limits.MaxMessageBytes))
 	a.unread()
 	a.until("the response has started", func() bool { return a.held() > 0 })
 	a.until("nothing is held", func() bool { return a.held() == 0 })
@@ -194,7 +194,7 @@ func TestLogOfRejectionsIsLimited(t *testing.T) {
 func TestReceivesAreLimitedToOneMiB(t *testing.T) {
 	a := newStateAPI(t)
 	a.must("POST", "/v1/queues", `{"name":"q"}`)
-	for _, size := range []int{fsm.MaxMessageBytes, 1, fsm.MaxReceiveBytes / 2, fsm.MaxReceiveBytes/2 - 100, 200} {
+	for _, size := range []int{limits.MaxMessageBytes, 1, limits.MaxReceiveBytes / 2, limits.MaxReceiveBytes/2 - 100, 200} {
 		a.must("POST", "/v1/queue/q", `{"Action":"SendMessage","MessageBody":"`+strings.Repeat("x", size)+`"}`)
 	}
 	var got []int
@@ -226,8 +226,8 @@ func TestJSONSize(t *testing.T) {
 		received := &fsmpb.ReceiveResult{Queue: 1 << 60}
 		for i := range uint64(10) {
 			received.Deliveries = append(received.Deliveries, &fsmpb.Delivery{Number: i << 60, Delivery: 1 << 30, Count: 1 << 30,
-				FirstReceiveMs: 1 << 50, Source: strings.Repeat("q", fsm.MaxQueueNameBytes), Message: &fsmpb.Message{
-					Content: content, SentMs: 1 << 50, Priority: -9, Group: strings.Repeat(`"`, fsm.MaxGroupBytes), Key: strings.Repeat(`\`, fsm.MaxKeyBytes),
+				FirstReceiveMs: 1 << 50, Source: strings.Repeat("q", limits.MaxQueueNameBytes), Message: &fsmpb.Message{
+					Content: content, SentMs: 1 << 50, Priority: -9, Group: strings.Repeat(`"`, limits.MaxGroupBytes), Key: strings.Repeat(`\`, limits.MaxKeyBytes),
 				}})
 		}
 		out, err := wire.ReceivedResponse([]byte("key"), received, []string{"All"})

@@ -10,8 +10,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
@@ -100,12 +101,12 @@ func TestKeptJobShowsProgressAndResult(t *testing.T) {
 			`"Finished":"2027-01-15T08:00:05Z","Result":"<b>é\u001b</b>"}]}`)
 	}
 	a.shows(a.do("GET", "/v1/queues/q", ""), `{"message_count":0,"finished":1}`)
-	a.expectError(a.action("q", "DeleteMessage", `"ReceiptHandle":%q,"Result":"another"`, h), 404, fsm.CodeMessageNotFound)
-	a.expectError(a.action("q", "ReturnMessage", `"MessageId":%q`, id), 404, fsm.CodeMessageNotFound)
+	a.expectError(a.action("q", "DeleteMessage", `"ReceiptHandle":%q,"Result":"another"`, h), 404, errcode.MessageNotFound)
+	a.expectError(a.action("q", "ReturnMessage", `"MessageId":%q`, id), 404, errcode.MessageNotFound)
 	a.pass(59 * time.Second)
 	a.showsJob(a.peekJob("q", id), `"Result":"<b>é\u001b</b>"`)
 	a.pass(time.Second)
-	a.expectError(a.peekJob("q", id), 404, fsm.CodeMessageNotFound)
+	a.expectError(a.peekJob("q", id), 404, errcode.MessageNotFound)
 }
 
 func TestOnlyKeptJobsHaveTheSystemAttributeAndAResult(t *testing.T) {
@@ -114,7 +115,7 @@ func TestOnlyKeptJobsHaveTheSystemAttributeAndAResult(t *testing.T) {
 		id := a.action("q", "SendMessage", `"MessageBody":"x"%s`, fields).text("MessageId")
 		r := a.showsJob(a.action("q", "ReceiveMessage", `"SystemAttributeNames":["KeepSeconds","Set","Priority"]`), `"SystemAttributes":{"Set":null,"KeepSeconds":`+want+`}`)
 		if a.finishJob("q", handle(t, r), "r"); want == "null" {
-			a.expectError(a.peekJob("q", id), 404, fsm.CodeMessageNotFound)
+			a.expectError(a.peekJob("q", id), 404, errcode.MessageNotFound)
 		} else {
 			a.showsJob(a.peekJob("q", id), `"Result":"r"`)
 		}
@@ -148,7 +149,7 @@ func TestFinishedJobsMatchOnlyTheirStates(t *testing.T) {
 			t.Errorf("%s selects %v, want %s", filter, got, want)
 		}
 	}
-	a.rejectsWith(a.action("q", "ReturnMessage", `"Filter":{"State":"done"}`), 400, fsm.CodeInvalid, "finished jobs cannot be returned")
+	a.rejectsWith(a.action("q", "ReturnMessage", `"Filter":{"State":"done"}`), 400, errcode.Invalid, "finished jobs cannot be returned")
 	a.shows(a.action("q", "DeleteMessage", `"Filter":{"State":"finished"}`), `{"TaskId":"..."}`)
 	a.shows(a.do("GET", "/v1/tasks", ""), `{"tasks":[{"filter":{"State":"finished"}}]}`)
 	a.shows(a.do("GET", "/v1/queues/q", ""), `{"message_count":1,"finished":3}`)
@@ -165,7 +166,7 @@ func TestResultsInBatchesAndWithFollowUps(t *testing.T) {
 	a.showsJob(a.peekJob("q", second), `"Result":"2"`)
 
 	const withFollowUp = `"ReceiptHandle":%q,"Result":"3","Send":[{"Queue":%q,"MessageBody":"y","KeepSeconds":7}]`
-	a.expectError(a.action("q", "DeleteMessage", withFollowUp, h3, "missing"), 404, fsm.CodeQueueNotFound)
+	a.expectError(a.action("q", "DeleteMessage", withFollowUp, h3, "missing"), 404, errcode.QueueNotFound)
 	a.showsJob(a.peekJob("q", third), `"State":"leased","Result":null`)
 	a.shows(a.action("q", "DeleteMessage", withFollowUp, h3, "q"), `{}`)
 	a.showsJob(a.peekJob("q", third), `"Result":"3"`)
@@ -175,7 +176,7 @@ func TestResultsInBatchesAndWithFollowUps(t *testing.T) {
 func TestInvalidResultsChangeNothing(t *testing.T) {
 	a := newQueueAPI(t, `,"keep_finished":60`)
 	id, h := a.startJob("q", "")
-	result, progress := strings.Repeat("é", fsm.MaxResultBytes/2), strings.Repeat("é", fsm.MaxProgressBytes/2)
+	result, progress := strings.Repeat("é", limits.MaxResultBytes/2), strings.Repeat("é", limits.MaxProgressBytes/2)
 	values := strings.NewReplacer("$H", `"ReceiptHandle":"`+h+`"`, "$R", result, "$P", progress)
 	for _, test := range [][3]string{
 		{"DeleteMessage", `$H,"Result":"$R."`, "Result must be at most 262144 bytes; this one has 262145"},
@@ -195,7 +196,7 @@ func TestInvalidResultsChangeNothing(t *testing.T) {
 		{"PeekMessage", `"MessageId":"0","WaitTimeSeconds":1`, "MessageId must"},
 		{"PeekMessage", `"Filter":{"State":"done"},"WaitTimeSeconds":1`, "WaitTimeSeconds must be given only with"},
 	} {
-		a.rejectsWith(a.action("q", test[0], "%s", values.Replace(test[1])), 400, fsm.CodeInvalid, test[2])
+		a.rejectsWith(a.action("q", test[0], "%s", values.Replace(test[1])), 400, errcode.Invalid, test[2])
 	}
 	a.shows(a.do("GET", "/v1/queues/q", ""), `{"message_count":1,"leased":1,"finished":0}`)
 	a.shows(a.action("q", "ChangeMessageVisibility", "%s", values.Replace(`$H,"VisibilityTimeout":9,"Progress":"$P"`)), `{}`)
@@ -215,7 +216,7 @@ func TestProducersReadOnlyTheirOwnJobs(t *testing.T) {
 				a.showsJob(a.action("q", "PeekMessage", "%s", name), `"State":"`+state+`"`)
 			}
 			for _, a.token = range []string{other, a.keyWith("look q")} {
-				a.rejectsWith(a.action("q", "PeekMessage", "%s", name), 403, fsm.CodeForbidden, "receive q")
+				a.rejectsWith(a.action("q", "PeekMessage", "%s", name), 403, errcode.Forbidden, "receive q")
 			}
 		}
 	}
@@ -224,7 +225,7 @@ func TestProducersReadOnlyTheirOwnJobs(t *testing.T) {
 	a.finishJob("q", handle(t, a.action("q", "ReceiveMessage", `"Worker":"w"`)), "secret")
 	check("done")
 	a.token = producer
-	a.rejectsWith(a.action("q", "PeekMessage", `"Filter":{"State":"done"}`), 403, fsm.CodeForbidden, "receive q")
+	a.rejectsWith(a.action("q", "PeekMessage", `"Filter":{"State":"done"}`), 403, errcode.Forbidden, "receive q")
 }
 
 func TestKeptJobIsFoundAfterAMove(t *testing.T) {
@@ -292,10 +293,10 @@ func TestIdempotencyKeysCoverTheKeyOfACancel(t *testing.T) {
 func TestSizeOfPeekedResultsIsNotUnderestimated(t *testing.T) {
 	content, err := proto.Marshal(&fsmpb.Content{Body: "x"})
 	noError(t, err)
-	name, control := strings.Repeat("n", fsm.MaxQueueNameBytes), func(n int) string { return strings.Repeat("\x01", n) }
+	name, control := strings.Repeat("n", limits.MaxQueueNameBytes), func(n int) string { return strings.Repeat("\x01", n) }
 	for what, m := range map[string]*fsmpb.PeekedMessage{
-		"result":   {State: fsmpb.MessageState_DONE, KeepS: 1, Result: control(fsm.MaxResultBytes)},
-		"progress": {State: fsmpb.MessageState_LEASED, Progress: control(fsm.MaxProgressBytes)},
+		"result":   {State: fsmpb.MessageState_DONE, KeepS: 1, Result: control(limits.MaxResultBytes)},
+		"progress": {State: fsmpb.MessageState_LEASED, Progress: control(limits.MaxProgressBytes)},
 		"names":    {State: fsmpb.MessageState_CANCELLED, KeepS: 2_592_000, Queue: name, Source: name, Worker: control(128), ReceivedMs: 1},
 	} {
 		m.Message, m.SinceMs, m.UntilMs = &fsmpb.Message{Content: content, SentMs: 1}, 1, 1
@@ -316,10 +317,10 @@ func TestPagesOfLargeResultsAreShort(t *testing.T) {
 	a := newQueueAPI(t, `,"keep_finished":60`)
 	for range 5 {
 		_, h := a.startJob("q", "")
-		a.finishJob("q", h, strings.Repeat("r", fsm.MaxResultBytes))
+		a.finishJob("q", h, strings.Repeat("r", limits.MaxResultBytes))
 	}
 	r := a.action("q", "PeekMessage", `"Filter":{"State":"done"}`)
-	if len(r.body) > fsm.MaxReceiveBytes || r.text("Next") == "" || a.held() != 0 {
+	if len(r.body) > limits.MaxReceiveBytes || r.text("Next") == "" || a.held() != 0 {
 		t.Errorf("%d bytes, Next %q, and %d bytes are still reserved", len(r.body), r.text("Next"), a.held())
 	}
 }

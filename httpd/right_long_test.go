@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/auth"
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // permission is one request with the status that each kind of caller gets.
@@ -238,8 +238,8 @@ func (a *testAPI) caller(column int, right string) string {
 	case "a forged key":
 		return auth.APIKeyPrefix + strings.Repeat("A", 43)
 	case "an expired token":
-		a.node.advance(-fsm.AccessTokenLife)
-		defer a.node.advance(fsm.AccessTokenLife)
+		a.node.advance(-limits.AccessTokenLife)
+		defer a.node.advance(limits.AccessTokenLife)
 	case "a deleted user":
 		return a.tokenFor(&fsmpb.User{Id: 77, Name: "gone", Version: 1})
 	case "exactly the right":

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/auth"
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/rights"
 )
 
 const bobsPassword = "correct horse"
@@ -77,7 +77,7 @@ func (a *testAPI) keyWith(rights ...string) string {
 func (a *testAPI) rights(texts []string) (can []*fsmpb.Right) {
 	a.t.Helper()
 	for _, text := range texts {
-		r, ok := fsm.ParseRight(text)
+		r, ok := rights.Parse(text)
 		if !ok {
 			a.t.Fatalf("%q is no right", text)
 		}

@@ -12,7 +12,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"github.com/fastqueue/fastqueue/cluster"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/httpd/internal/api"
 	"github.com/fastqueue/fastqueue/httpd/internal/api/queue"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
@@ -194,18 +194,18 @@ func (s *Server) unknownPath(_ context.Context, r *api.Request) (any, error) {
 	if queueURL.MatchString(r.HTTP.URL.Path) {
 		return sqs.WithoutAction(s.sqsRequest(r)), nil
 	}
-	return nil, &fsm.Error{Code: apierror.CodeNotFound,
+	return nil, &errcode.Error{Code: apierror.CodeNotFound,
 		Detail: "There is nothing at this path. The API's paths begin with /v1; its document lists them."}
 }
 
 // tooManyConnections rejects a request that arrives while all connections are busy.
 func (s *Server) tooManyConnections(context.Context, *api.Request) (any, error) {
-	return nil, &fsm.Error{Code: cluster.CodeOverloaded, Detail: fmt.Sprintf(
+	return nil, &errcode.Error{Code: cluster.CodeOverloaded, Detail: fmt.Sprintf(
 		"All %d connections of this node are busy. Retry later or use another node.", s.limits.Connections)}
 }
 
 func (s *Server) wrongMethod(_ context.Context, r *api.Request) (any, error) {
-	return nil, &fsm.Error{Code: apierror.CodeMethodNotAllowed,
+	return nil, &errcode.Error{Code: apierror.CodeMethodNotAllowed,
 		Detail: "This path does not take " + decode.Clip(r.HTTP.Method) + "; the Allow header lists what it takes."}
 }
 
@@ -289,5 +289,5 @@ func firstField(body []byte, name string) string {
 
 func (s *Server) unknownAction() error {
 	known := slices.Sorted(maps.Keys(s.actions))
-	return &fsm.Error{Code: fsm.CodeInvalid, Detail: "Action must be one of " + strings.Join(known, ", ") + "."}
+	return &errcode.Error{Code: errcode.Invalid, Detail: "Action must be one of " + strings.Join(known, ", ") + "."}
 }

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
 
@@ -53,8 +55,8 @@ func filterOf(text string) string { return "filter=" + url.QueryEscape(text) }
 // sendMany sends n jobs with the same fields.
 func (a *testAPI) sendMany(queue string, n int, fields string) {
 	a.t.Helper()
-	for ; n > 0; n -= fsm.MaxBatchEntries {
-		entries := make([]string, min(n, fsm.MaxBatchEntries))
+	for ; n > 0; n -= limits.MaxBatchEntries {
+		entries := make([]string, min(n, limits.MaxBatchEntries))
 		for i := range entries {
 			entries[i] = fmt.Sprintf(`{"Id":"e%d",%s}`, i, fields)
 		}
@@ -106,11 +108,11 @@ func TestSearch(t *testing.T) {
 		a.finds("prefix=shop.mail.x")
 		a.expect("GET", "/v1/jobs?count=true", "", 200, `{"counts":{"shop.mail":{"delayed":1}}}`)
 		for _, query := range []string{"prefix=shop.p", "prefix=missing", "queue=other", "queue=missing"} {
-			a.expectError(a.do("GET", "/v1/jobs?"+query, ""), 403, fsm.CodeForbidden)
+			a.expectError(a.do("GET", "/v1/jobs?"+query, ""), 403, errcode.Forbidden)
 		}
 	})
-	a.as(a.keyWith("look *", "send *"), func() { a.expectError(a.do("GET", "/v1/jobs?group=c17", ""), 403, fsm.CodeForbidden) })
-	a.expectError(a.do("GET", "/v1/jobs?queue=missing", ""), 404, fsm.CodeQueueNotFound)
+	a.as(a.keyWith("look *", "send *"), func() { a.expectError(a.do("GET", "/v1/jobs?group=c17", ""), 403, errcode.Forbidden) })
+	a.expectError(a.do("GET", "/v1/jobs?queue=missing", ""), 404, errcode.QueueNotFound)
 	if polls := usersOf(a.server.polls.Quota); polls != 0 {
 		t.Errorf("%d callers still have a poll", polls)
 	}
@@ -125,13 +127,13 @@ func TestSearchRejectsBadInput(t *testing.T) {
 		"queue=": "queue must", "queue=a&prefix=a": "queue must", "count=1": "count must", "count=true&limit=1": "limit must",
 		"limit=0": "limit must", "limit=1001": "limit must", "limit=": "limit must", "state=dead": "not a parameter",
 		"after=": "after must", "after=7": "after must", "after=" + next[1:]: "after must", "after=B" + next[1:]: "after must",
-		"after=" + wire.SearchCursor(1<<64-1, 0): "after must", "after=" + wire.SearchCursor(1, fsm.MaxCounted): "after must",
+		"after=" + wire.SearchCursor(1<<64-1, 0): "after must", "after=" + wire.SearchCursor(1, limits.MaxCounted): "after must",
 		"filter=": "filter must", "filter=dead": "filter must", filterOf(`[]`): "filter must", filterOf(`{}`): "have a condition",
 		filterOf(`null`): "have a condition", filterOf(`{"Sate":"dead"}`): "Sate is not a field", filterOf(`{"State":"moved"}`): "State must",
 		filterOf(`{"Text":""}`): "Text must", filterOf(`{"Text":5}`): "Text must", filterOf(`{"Attributes":{"a":null}}`): "Attributes",
 		"group=a&" + filterOf(`{"MessageGroupId":"b"}`): "group must not", "key=k&" + filterOf(`{"State":"dead"}`): "not a parameter",
 	} {
-		a.rejectsWith(a.do("GET", "/v1/jobs?"+query, ""), 400, fsm.CodeInvalid, detail)
+		a.rejectsWith(a.do("GET", "/v1/jobs?"+query, ""), 400, errcode.Invalid, detail)
 	}
 }
 
@@ -164,13 +166,13 @@ func TestCountStopsAtItsLimit(t *testing.T) {
 			}
 		}
 	}
-	a.sendMany("q", fsm.MaxCounted, `"MessageBody":"x"`)
-	if total, more := count(); total != fsm.MaxCounted || more {
+	a.sendMany("q", limits.MaxCounted, `"MessageBody":"x"`)
+	if total, more := count(); total != limits.MaxCounted || more {
 		t.Errorf("exactly the limit counts as %d, more: %t", total, more)
 	}
 	a.sendMany("q", 1, `"MessageBody":"x"`)
-	if total, more := count(); total != fsm.MaxCounted || !more {
+	if total, more := count(); total != limits.MaxCounted || !more {
 		t.Errorf("one more counts as %d, more: %t", total, more)
 	}
-	a.expect("GET", "/v1/jobs?count=true&after="+wire.SearchCursor(5, fsm.MaxCounted-3), "", 200, `{"counts":{"q":{"ready":3}},"more":true}`)
+	a.expect("GET", "/v1/jobs?count=true&after="+wire.SearchCursor(5, limits.MaxCounted-3), "", 200, `{"counts":{"q":{"ready":3}},"more":true}`)
 }

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 )
 
 // stranger registers without a credential, and returns an access token.
@@ -37,12 +37,12 @@ func TestSelfRegisteredUsersSeeOnlyTheirQueues(t *testing.T) {
 	}
 	for _, path := range []string{"/v1/queues/#", "/v1/queues/#/groups", "/v1/queues/#/workers", "/v1/history?queue=#", "/v1/sets/#", "/v1/tasks?queue=#"} {
 		a.must("GET", strings.Replace(path, "#", "shared", 1), "")
-		a.expectError(a.do("GET", strings.Replace(path, "#", "private", 1), ""), 403, fsm.CodeForbidden)
+		a.expectError(a.do("GET", strings.Replace(path, "#", "private", 1), ""), 403, errcode.Forbidden)
 	}
-	a.expectError(a.do("GET", "/metrics", ""), 403, fsm.CodeForbidden)
-	a.expectError(a.do("POST", "/v1/auth/api-keys", `{"name":"k","can":["look shared"]}`), 403, fsm.CodeForbidden)
-	a.expectError(a.do("POST", "/v1/queues", `{"name":"private"}`), 409, fsm.CodeQueueExists)
-	a.expectError(a.do("DELETE", "/v1/queues/missing", ""), 404, fsm.CodeQueueNotFound)
+	a.expectError(a.do("GET", "/metrics", ""), 403, errcode.Forbidden)
+	a.expectError(a.do("POST", "/v1/auth/api-keys", `{"name":"k","can":["look shared"]}`), 403, errcode.Forbidden)
+	a.expectError(a.do("POST", "/v1/queues", `{"name":"private"}`), 409, errcode.QueueExists)
+	a.expectError(a.do("DELETE", "/v1/queues/missing", ""), 404, errcode.QueueNotFound)
 }
 
 func TestSQSKeyWithThePatternSeesOnlySelfRegisteredQueues(t *testing.T) {

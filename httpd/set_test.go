@@ -5,7 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // newSetAPI returns a server with the queue q, and the set s whose message goes to the queue end.
@@ -48,9 +49,9 @@ func TestSetSendsItsMessageAfterItsLastMember(t *testing.T) {
 		`"fastqueue.set":"{\"name\":\"s\",\"total\":4,\"done\":2,\"dead\":1,\"cancelled\":1,\"expired\":0}"}`)
 	a.must("PATCH", "/v1/queues/end", `{"max_length":9}`)
 	a.must("POST", "/v1/sets/s/seal", "")
-	a.pass(fsm.SetLifetime)
+	a.pass(limits.SetLifetime)
 	a.expectStored("end", 1)
-	a.expectError(a.do("GET", "/v1/sets/s", ""), 404, fsm.CodeSetNotFound)
+	a.expectError(a.do("GET", "/v1/sets/s", ""), 404, errcode.SetNotFound)
 }
 
 func TestSetWaitsForAFullOrMissingQueue(t *testing.T) {
@@ -87,40 +88,40 @@ func TestInvalidRequestsForSetsChangeNothing(t *testing.T) {
 		named + `"x","MessageDeduplicationId":"k"}`:              "exactly once",
 		named + `"x","MessageAttributes":{"fastqueue.set":"1"}}`: "not fastqueue.set",
 		named + `"x","MessageAttributes":{` + numbers(1, 10, `"#":"1"`) + `}}`: "at most 9 attributes",
-		named + `"` + strings.Repeat("x", fsm.MaxSetBytes+1) + `"}`:            "at most 16384 bytes",
+		named + `"` + strings.Repeat("x", limits.MaxSetBytes+1) + `"}`:         "at most 16384 bytes",
 		`"name":"t","queue":"ordered","message":{"MessageBody":"x"}`:           "MessageGroupId",
 	} {
-		a.rejectsWith(a.do("POST", "/v1/sets", "{"+body+"}"), 400, fsm.CodeInvalid, want)
+		a.rejectsWith(a.do("POST", "/v1/sets", "{"+body+"}"), 400, errcode.Invalid, want)
 	}
-	a.rejectsWith(a.do("POST", "/v1/sets", `{"name":"s","queue":"q"}`), 409, fsm.CodeSetExists, "already exists")
-	a.rejectsWith(a.do("POST", "/v1/sets", `{"name":"t","queue":"missing"}`), 404, fsm.CodeQueueNotFound, "needs the queue missing")
+	a.rejectsWith(a.do("POST", "/v1/sets", `{"name":"s","queue":"q"}`), 409, errcode.SetExists, "already exists")
+	a.rejectsWith(a.do("POST", "/v1/sets", `{"name":"t","queue":"missing"}`), 404, errcode.QueueNotFound, "needs the queue missing")
 	for _, request := range []string{"GET t", "GET a%2Fb", "DELETE t", "POST t/seal"} {
 		method, path, _ := strings.Cut(request, " ")
-		a.expectError(a.do(method, "/v1/sets/"+path, ""), 404, fsm.CodeSetNotFound)
+		a.expectError(a.do(method, "/v1/sets/"+path, ""), 404, errcode.SetNotFound)
 	}
 	for _, query := range []string{"wait=21", "wait=-1", "wait=", "wait=1s", "wait=1&consistency=stale"} {
-		a.rejectsWith(a.do("GET", "/v1/sets/s?"+query, ""), 400, fsm.CodeInvalid, "wait must")
+		a.rejectsWith(a.do("GET", "/v1/sets/s?"+query, ""), 400, errcode.Invalid, "wait must")
 	}
-	a.rejectsWith(a.do("DELETE", "/v1/sets/s?cancel=yes", ""), 400, fsm.CodeInvalid, "cancel must")
-	a.rejectsWith(a.do("DELETE", "/v1/sets/s", `{"cancel":true}`), 400, fsm.CodeInvalid, "cancel")
+	a.rejectsWith(a.do("DELETE", "/v1/sets/s?cancel=yes", ""), 400, errcode.Invalid, "cancel must")
+	a.rejectsWith(a.do("DELETE", "/v1/sets/s", `{"cancel":true}`), 400, errcode.Invalid, "cancel")
 	a.shows(a.do("GET", "/v1/sets", ""), `{"sets":[{"name":"s","queue":"end","status":"open"}]}`)
 
 	a.must("POST", "/v1/sets", `{"name":"idle","queue":"q"}`)
 	a.must("POST", "/v1/sets/s/seal", "")
-	a.pass(fsm.SetIdleTime)
+	a.pass(limits.SetIdleTime)
 	a.shows(a.do("GET", "/v1/sets/idle", ""), `{"status":"expired","has_message":false}`)
-	a.expectError(a.do("POST", "/v1/sets/idle/seal", ""), 409, fsm.CodeSetExpired)
+	a.expectError(a.do("POST", "/v1/sets/idle/seal", ""), 409, errcode.SetExpired)
 	join := func(set string) reply { return a.action("q", "SendMessage", `"MessageBody":"x","Set":%q`, set) }
-	a.rejectsWith(join(""), 400, fsm.CodeInvalid, "Set must")
-	a.rejectsWith(join("t"), 404, fsm.CodeSetNotFound, "Create it first")
-	a.rejectsWith(join("s"), 409, fsm.CodeSetSealed, "sealed")
-	a.rejectsWith(join("idle"), 409, fsm.CodeSetExpired, "expired")
+	a.rejectsWith(join(""), 400, errcode.Invalid, "Set must")
+	a.rejectsWith(join("t"), 404, errcode.SetNotFound, "Create it first")
+	a.rejectsWith(join("s"), 409, errcode.SetSealed, "sealed")
+	a.rejectsWith(join("idle"), 409, errcode.SetExpired, "expired")
 	a.expectStored("q", 0)
 
 	_, h := a.startJob("q", "")
 	const followUp = `"ReceiptHandle":%q,"Send":[{"Queue":"q","MessageBody":"y","Set":%q}]`
-	a.rejectsWith(a.action("q", "DeleteMessage", followUp, h, "s"), 409, fsm.CodeSetSealed, "Send[0]")
-	a.rejectsWith(a.action("q", "DeleteMessage", followUp, h, "gone"), 404, fsm.CodeSetNotFound, "Send[0]")
+	a.rejectsWith(a.action("q", "DeleteMessage", followUp, h, "s"), 409, errcode.SetSealed, "Send[0]")
+	a.rejectsWith(a.action("q", "DeleteMessage", followUp, h, "gone"), 404, errcode.SetNotFound, "Send[0]")
 	a.shows(a.action("q", "DeleteMessage", followUp, h, "idle"), `{}`)
 	a.showsJob(a.action("q", "PeekMessage", `"Filter":{"State":"any"}`), `"Body":"y","Set":null`)
 }
@@ -134,9 +135,9 @@ func TestSetsNeedRightsOnTheirQueues(t *testing.T) {
 	}
 	a.token = a.keyWith("send q", "receive end")
 	a.shows(a.do("GET", "/v1/sets", ""), `{"sets":[{"name":"t"}]}`)
-	a.rejectsWith(a.action("q", "SendMessage", `"MessageBody":"x","Set":"s"`), 403, fsm.CodeForbidden, "send end")
+	a.rejectsWith(a.action("q", "SendMessage", `"MessageBody":"x","Set":"s"`), 403, errcode.Forbidden, "send end")
 	a.token = a.keyWith("send *")
-	a.rejectsWith(a.do("DELETE", "/v1/sets/s?cancel=true", ""), 403, fsm.CodeForbidden, "manage q")
+	a.rejectsWith(a.do("DELETE", "/v1/sets/s?cancel=true", ""), 403, errcode.Forbidden, "manage q")
 	a.showsSet(`"total":1,"open":1`)
 	a.token = a.keyWith("send end", "manage q")
 	a.shows(a.do("DELETE", "/v1/sets/s?cancel=true", ""), `{"open":1,"tasks":["..."]}`)

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"unicode/utf16"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 )
@@ -127,6 +127,6 @@ func TestDeleteWithAHandleIgnoresTheID(t *testing.T) {
 	second := a.must("POST", "/v1/queue/q", testSend).text("MessageId")
 	both := fmt.Sprintf(`{"Action":"DeleteMessage","ReceiptHandle":%q,"MessageId":%q}`, h, second)
 	a.must("POST", "/v1/queue/q", both)
-	a.expectError(a.do("POST", "/v1/queue/q", both), 404, fsm.CodeMessageNotFound)
+	a.expectError(a.do("POST", "/v1/queue/q", both), 404, errcode.MessageNotFound)
 	a.must("POST", "/v1/queue/q", fmt.Sprintf(`{"Action":"DeleteMessage","MessageId":%q}`, second))
 }

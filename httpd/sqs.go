@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/httpd/internal/api"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
@@ -61,7 +61,7 @@ func addressOf(r *http.Request) string {
 	return "http://" + r.Host
 }
 
-func statusAndText(e *fsm.Error) (int, string) {
+func statusAndText(e *errcode.Error) (int, string) {
 	status, _, text := apierror.Explain(e)
 	return status, text
 }

@@ -10,7 +10,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/cluster"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -40,10 +40,10 @@ func TestAPIKeyIsShownOnce(t *testing.T) {
 
 	a.node.advance(30 * 24 * time.Hour)
 	a.token = a.adminToken()
-	a.as(key, func() { a.expectError(a.do("POST", "/v1/queues", `{"name":"r"}`), 401, fsm.CodeUnauthenticated) })
+	a.as(key, func() { a.expectError(a.do("POST", "/v1/queues", `{"name":"r"}`), 401, errcode.Unauthenticated) })
 	a.expect("GET", "/v1/auth/api-keys", "", 200, `{"api_keys":[`+entry+`true,`+end)
 	a.expect("DELETE", "/v1/auth/api-keys/"+id, "", 204, "")
-	a.expectError(a.do("DELETE", "/v1/auth/api-keys/"+id, ""), 404, fsm.CodeAPIKeyNotFound)
+	a.expectError(a.do("DELETE", "/v1/auth/api-keys/"+id, ""), 404, errcode.APIKeyNotFound)
 	a.expect("GET", "/v1/auth/api-keys", "", 200, `{"api_keys":[]}`)
 }
 
@@ -56,12 +56,12 @@ func TestAPIKeyRequestsAreChecked(t *testing.T) {
 		`{"name":"a","can":["backup"],"expires_in_days":-1}`: days, `{"name":"a","can":["backup"],"expires_in_days":36501}`: days, `{"name":"a","can":["backup"],"expires_in_days":"one"}`: days,
 		`{"name":"a","expires_in":1}`: "Allowed fields: name, can, expires_in_days",
 	} {
-		if r := a.expectError(a.do("POST", "/v1/auth/api-keys", body), 400, fsm.CodeInvalid); !strings.Contains(r.text("detail"), want) {
+		if r := a.expectError(a.do("POST", "/v1/auth/api-keys", body), 400, errcode.Invalid); !strings.Contains(r.text("detail"), want) {
 			t.Errorf("%s: %s", body, r.body)
 		}
 	}
 	for _, id := range []string{"0", "x", "-1", "01", "%00", "%ff", "18446744073709551616", "a%2Fb"} {
-		a.expectError(a.do("DELETE", "/v1/auth/api-keys/"+id, ""), 404, fsm.CodeAPIKeyNotFound)
+		a.expectError(a.do("DELETE", "/v1/auth/api-keys/"+id, ""), 404, errcode.APIKeyNotFound)
 	}
 }
 
@@ -86,11 +86,11 @@ func TestAPIKeysAreChanged(t *testing.T) {
 		`{"can":["admin"]}`: can, `{"can":[]}`: can, `{"can":["send"]}`: "can must be an array of rights", `{"can":"send q"}`: "can must be",
 		`{"expires_in_days":-1}`: "expires_in_days must be", `{"name":"x"}`: "Allowed fields: can, expires_in_days",
 	} {
-		if r := a.expectError(a.do("PATCH", path, body), 400, fsm.CodeInvalid); !strings.Contains(r.text("detail"), want) {
+		if r := a.expectError(a.do("PATCH", path, body), 400, errcode.Invalid); !strings.Contains(r.text("detail"), want) {
 			t.Errorf("%s: %s, want %s", body, r.body, want)
 		}
 	}
-	a.expectError(a.do("PATCH", "/v1/auth/api-keys/999", `{}`), 404, fsm.CodeAPIKeyNotFound)
+	a.expectError(a.do("PATCH", "/v1/auth/api-keys/999", `{}`), 404, errcode.APIKeyNotFound)
 }
 
 // The keys of programs keep working when the person who created them leaves.
@@ -100,7 +100,7 @@ func TestAPIKeysOutliveTheirCreator(t *testing.T) {
 	var key string
 	a.as(bob, func() { _, key = a.createKey("ci") })
 	a.must("DELETE", "/v1/auth/users/bob", "")
-	a.as(bob, func() { a.expectError(a.do("GET", "/v1/queues", ""), 401, fsm.CodeUnauthenticated) })
+	a.as(bob, func() { a.expectError(a.do("GET", "/v1/queues", ""), 401, errcode.Unauthenticated) })
 	a.as(key, func() { a.must("GET", "/v1/queues", "") })
 	if r := a.must("GET", "/v1/auth/api-keys?created_by=bob", ""); !strings.Contains(r.body, `"hint":"`+key[:8]+`"`) || strings.Contains(r.body, key) {
 		t.Errorf("bob's keys: %s", r.body)
@@ -114,8 +114,8 @@ func TestPasswordsAreHashedOnlyForAdmins(t *testing.T) {
 	_, key := a.createKey("ops")
 	setAuth(a.server, auth.New(auth.Config{Hasher: &auth.Hasher{}}, a.server.node.(testNode))) // this hasher blocks, so a request that hashes times out
 	a.as(key, func() {
-		a.expectError(a.do("POST", "/v1/auth/reset-password", `{"username":"admin","new_password":"better horse"}`), 403, fsm.CodeForbidden)
-		a.expectError(a.do("POST", "/v1/auth/register", `{"username":"eve","password":"better horse","can":["admin"]}`), 403, fsm.CodeForbidden)
+		a.expectError(a.do("POST", "/v1/auth/reset-password", `{"username":"admin","new_password":"better horse"}`), 403, errcode.Forbidden)
+		a.expectError(a.do("POST", "/v1/auth/register", `{"username":"eve","password":"better horse","can":["admin"]}`), 403, errcode.Forbidden)
 	})
 }
 
@@ -154,7 +154,7 @@ func TestCredentialHeaders(t *testing.T) {
 			t.Errorf("%v %v: %s", c.bearer, c.apiKey, got.body)
 		}
 		if c.rejection != "" {
-			if a.expectError(got, 401, fsm.CodeUnauthenticated); !strings.Contains(got.text("detail"), c.rejection) {
+			if a.expectError(got, 401, errcode.Unauthenticated); !strings.Contains(got.text("detail"), c.rejection) {
 				t.Errorf("%v %v: %s, want %q", c.bearer, c.apiKey, got.body, c.rejection)
 			}
 		}
@@ -174,7 +174,7 @@ func TestCredentialsWorkWithoutALeader(t *testing.T) {
 	a.must("GET", "/v1/cluster", "")
 	a.as(key, func() { a.must("GET", "/v1/cluster", "") })
 	for _, credential := range []string{bob, deleted} {
-		a.as(credential, func() { a.expectError(a.do("GET", "/v1/cluster", ""), 401, fsm.CodeUnauthenticated) })
+		a.as(credential, func() { a.expectError(a.do("GET", "/v1/cluster", ""), 401, errcode.Unauthenticated) })
 	}
 
 	a.node.staleErr = errNoLeader // the node has no state either
@@ -206,22 +206,22 @@ func TestLaggingNodesAskTheLeader(t *testing.T) {
 	_, key := a.createKey("new")
 	a.use(old)
 	a.as(key, func() { a.must("GET", "/v1/cluster", "") })
-	a.as("fqk_"+strings.Repeat("A", 43), func() { a.expectError(a.do("GET", "/v1/cluster", ""), 401, fsm.CodeUnauthenticated) })
+	a.as("fqk_"+strings.Repeat("A", 43), func() { a.expectError(a.do("GET", "/v1/cluster", ""), 401, errcode.Unauthenticated) })
 	a.node.err = errNoLeader
-	a.as(key, func() { a.expectError(a.do("GET", "/v1/cluster", ""), 401, fsm.CodeUnauthenticated) })
+	a.as(key, func() { a.expectError(a.do("GET", "/v1/cluster", ""), 401, errcode.Unauthenticated) })
 }
 
 func TestAdminsCanGiveTheAPIKey(t *testing.T) {
 	a := newStateAPI(t)
 	const key = "fqk_Zm9vYmFyYmF6cXV4Zm9vYmFyYmF6cXV4Zm9vYmFyYmE"
 	request := func(key string) string { return fmt.Sprintf(`{"name":"ci","can":["manage *"],"key":%q}`, key) }
-	a.as(a.keyWith("manage *"), func() { a.expectError(a.do("POST", "/v1/auth/api-keys", request(key)), 403, fsm.CodeForbidden) })
+	a.as(a.keyWith("manage *"), func() { a.expectError(a.do("POST", "/v1/auth/api-keys", request(key)), 403, errcode.Forbidden) })
 	if got := a.must("POST", "/v1/auth/api-keys", request(key)).text("key"); got != key {
 		t.Errorf("the key is %s", got)
 	}
 	a.as(key, func() { a.must("POST", "/v1/queues", `{"name":"q"}`) })
 	for wrong, want := range map[string]string{key: "key must differ", key[:46]: "key must be fqk_", key[4:]: "key must be fqk_", "": "key must be fqk_"} {
-		r := a.expectError(a.do("POST", "/v1/auth/api-keys", request(wrong)), 400, fsm.CodeInvalid)
+		r := a.expectError(a.do("POST", "/v1/auth/api-keys", request(wrong)), 400, errcode.Invalid)
 		if !strings.HasPrefix(r.text("detail"), want) || strings.Contains(r.body, key[4:20]) {
 			t.Errorf("%q: %s", wrong, r.body)
 		}

@@ -5,7 +5,8 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/cluster"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 )
 
@@ -20,7 +21,7 @@ func TestMembersAreRemoved(t *testing.T) {
 		t.Errorf("the last member: %s", r.body)
 	}
 	bob := a.user("bob")
-	a.as(bob, func() { a.expectError(a.do("DELETE", "/v1/cluster/members/n1", ""), 403, fsm.CodeForbidden) })
+	a.as(bob, func() { a.expectError(a.do("DELETE", "/v1/cluster/members/n1", ""), 403, errcode.Forbidden) })
 }
 
 func TestLeadershipIsTransferred(t *testing.T) {
@@ -32,7 +33,7 @@ func TestLeadershipIsTransferred(t *testing.T) {
 	}
 	a.expectError(a.do("POST", "/v1/cluster/leader", `{"name":"n4"}`), 404, cluster.CodeMemberNotFound)
 	a.expectError(a.do("POST", "/v1/cluster/leader", `{"name":"n/1"}`), 404, cluster.CodeMemberNotFound)
-	a.expectError(a.do("POST", "/v1/cluster/leader", `{"leader":"n4"}`), 400, fsm.CodeInvalid)
+	a.expectError(a.do("POST", "/v1/cluster/leader", `{"leader":"n4"}`), 400, errcode.Invalid)
 	a.expectError(a.do("POST", "/v1/cluster/leader", `[]`), 400, apierror.CodeInvalidJSON)
 	a.node.err = errNoLeader
 	a.expectError(a.do("POST", "/v1/cluster/leader", ""), 503, cluster.CodeNoLeader)
@@ -46,10 +47,10 @@ func TestKeysAreRotated(t *testing.T) {
 	if id == old || r.text("token") == "" || !strings.Contains(r.body, `"expires":null`) {
 		t.Errorf("the new join token: %s", r.body)
 	}
-	a.expectError(a.do("GET", "/v1/cluster/join-tokens", ""), 401, fsm.CodeUnauthenticated) // although this node still has the old keys
+	a.expectError(a.do("GET", "/v1/cluster/join-tokens", ""), 401, errcode.Unauthenticated) // although this node still has the old keys
 	a.followKeys()
 	a.expect("GET", "/v1/cluster/join-tokens", "", 200, `{"join_tokens":[{"id":"`+id+`","created":"2027-01-15T08:00:00Z","expires":null}]}`)
-	a.expectError(a.do("POST", "/v1/cluster/rotate-keys", `{"x":1}`), 400, fsm.CodeInvalid)
+	a.expectError(a.do("POST", "/v1/cluster/rotate-keys", `{"x":1}`), 400, errcode.Invalid)
 }
 
 func TestJoinTokens(t *testing.T) {
@@ -63,27 +64,27 @@ func TestJoinTokens(t *testing.T) {
 	a.expect("GET", "/v1/cluster/join-tokens", "", 200, `{"join_tokens":[{"id":"`+id+`","created":"2027-01-15T08:00:00Z","expires":"2027-01-15T09:00:00Z"}]}`)
 	a.expect("DELETE", "/v1/cluster/join-tokens/"+id, "", 204, "")
 	for _, id := range []string{id, "%ff", "%00", "a%2Fb", "%1B%5B31m", strings.Repeat("a", 1_000)} {
-		a.expectError(a.do("DELETE", "/v1/cluster/join-tokens/"+id, ""), 404, fsm.CodeJoinTokenNotFound)
+		a.expectError(a.do("DELETE", "/v1/cluster/join-tokens/"+id, ""), 404, errcode.JoinTokenNotFound)
 	}
 	if trail := a.must("GET", "/v1/audit", "").body; strings.Contains(trail, `\u00`) || strings.Contains(trail, strings.Repeat("a", 20)) {
 		t.Errorf("the audit trail has text that is no ID: %s", trail)
 	}
 	for _, body := range []string{`{"expires":1}`, `{"expires_in_seconds":-1}`, `{"expires_in_seconds":31536001}`} {
-		a.expectError(a.do("POST", "/v1/cluster/join-tokens", body), 400, fsm.CodeInvalid)
+		a.expectError(a.do("POST", "/v1/cluster/join-tokens", body), 400, errcode.Invalid)
 	}
 	if r := a.must("POST", "/v1/cluster/join-tokens", `{"expires_in_seconds":0}`); !strings.Contains(r.body, `"expires":null`) {
 		t.Errorf("a token that never expires: %s", r.body)
 	}
-	for range fsm.MaxJoinKeys - 1 {
+	for range limits.MaxJoinKeys - 1 {
 		a.must("POST", "/v1/cluster/join-tokens", "{}")
 	}
-	a.expectError(a.do("POST", "/v1/cluster/join-tokens", ""), 409, fsm.CodeLimitReached)
+	a.expectError(a.do("POST", "/v1/cluster/join-tokens", ""), 409, errcode.LimitReached)
 }
 
 func TestClusterIsResumed(t *testing.T) {
 	a := newStateAPI(t)
 	a.expect("POST", "/v1/cluster/resume", "", 200, `{"was_paused":false}`)
-	a.expectError(a.do("POST", "/v1/cluster/resume", `{"queue":"q"}`), 400, fsm.CodeInvalid)
+	a.expectError(a.do("POST", "/v1/cluster/resume", `{"queue":"q"}`), 400, errcode.Invalid)
 }
 
 func TestStandbyRejectsClients(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/cluster"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/httpd/internal/api"
 )
@@ -123,14 +123,14 @@ func TestParametersAreChecked(t *testing.T) {
 			"consistency=Stale":                 "consistency must be linearizable (the default) or stale",
 			"after=" + strings.Repeat("a", 300): "after must be",
 		} {
-			if r := a.expectError(a.do("GET", path+"?"+query, ""), 400, fsm.CodeInvalid); !strings.Contains(r.text("detail"), want) {
+			if r := a.expectError(a.do("GET", path+"?"+query, ""), 400, errcode.Invalid); !strings.Contains(r.text("detail"), want) {
 				t.Errorf("%s?%s: %s, want %q", path, query, r.body, want)
 			}
 		}
 	}
-	a.expectError(a.do("GET", "/v1/auth/api-keys?after=x", ""), 400, fsm.CodeInvalid)
-	a.expectError(a.do("GET", "/v1/audit?after=x", ""), 400, fsm.CodeInvalid)
-	a.expectError(a.do("GET", "/v1/queues/q?consistancy=stale", ""), 400, fsm.CodeInvalid)
+	a.expectError(a.do("GET", "/v1/auth/api-keys?after=x", ""), 400, errcode.Invalid)
+	a.expectError(a.do("GET", "/v1/audit?after=x", ""), 400, errcode.Invalid)
+	a.expectError(a.do("GET", "/v1/queues/q?consistancy=stale", ""), 400, errcode.Invalid)
 	a.must("GET", "/v1/queues?after=%00", "")
 	a.must("POST", "/v1/queue/q?x=y", testSend) // the original API ignores parameters
 }
@@ -155,6 +155,6 @@ func TestStaleReadsNeedNoLeader(t *testing.T) {
 	lagging.use(&laggingNode{lagging.server.node.(*stateNode), newStateAPI(t).server.node.(*stateNode)})
 	lagging.must("POST", "/v1/queues", `{"name":"q"}`)
 	lagging.must("GET", "/v1/queues/q", "")
-	lagging.expectError(lagging.do("GET", "/v1/queues/q?consistency=stale", ""), 404, fsm.CodeQueueNotFound)
+	lagging.expectError(lagging.do("GET", "/v1/queues/q?consistency=stale", ""), 404, errcode.QueueNotFound)
 	lagging.expect("GET", "/v1/queues?consistency=stale", "", 200, `{"queues":[]}`)
 }

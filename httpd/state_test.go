@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/history"
 )
@@ -175,11 +176,11 @@ func TestQueueDetailsAndPurge(t *testing.T) {
 		t.Errorf("after an update: %s", one.body)
 	}
 	a.expect("GET", "/v1/queues?details=true", "", 200, `{"queues":[`+one.body+`]}`)
-	a.expectError(a.do("GET", "/v1/queues?details=yes", ""), 400, fsm.CodeInvalid)
+	a.expectError(a.do("GET", "/v1/queues?details=yes", ""), 400, errcode.Invalid)
 	a.expect("POST", "/v1/queues/q/purge", "", 200, `{"name":"q","message_count":0,"max_length":10000,"visibility_timeout":30}`)
-	a.expectError(a.do("POST", "/v1/queue/q", fmt.Sprintf(`{"Action":"DeleteMessage","ReceiptHandle":%q}`, h)), 404, fsm.CodeMessageNotFound)
-	a.expectError(a.do("POST", "/v1/queues/nowhere/purge", ""), 404, fsm.CodeQueueNotFound)
-	a.expectError(a.do("GET", "/v1/queues/nowhere", ""), 404, fsm.CodeQueueNotFound)
+	a.expectError(a.do("POST", "/v1/queue/q", fmt.Sprintf(`{"Action":"DeleteMessage","ReceiptHandle":%q}`, h)), 404, errcode.MessageNotFound)
+	a.expectError(a.do("POST", "/v1/queues/nowhere/purge", ""), 404, errcode.QueueNotFound)
+	a.expectError(a.do("GET", "/v1/queues/nowhere", ""), 404, errcode.QueueNotFound)
 }
 
 func TestVisibilityIsChanged(t *testing.T) {
@@ -194,9 +195,9 @@ func TestVisibilityIsChanged(t *testing.T) {
 	a.node.advance(59 * time.Second)
 	a.expect("POST", "/v1/queue/q", `{"Action":"ReceiveMessage"}`, 200, `{"Messages":[]}`)
 	a.must("POST", "/v1/queue/q", change(h, "0"))
-	a.expectError(a.do("POST", "/v1/queue/q", change(h, "10")), 409, fsm.CodeMessageNotLeased)
+	a.expectError(a.do("POST", "/v1/queue/q", change(h, "10")), 409, errcode.MessageNotLeased)
 	newer := handle(t, a.must("POST", "/v1/queue/q", `{"Action":"ReceiveMessage"}`))
-	a.expectError(a.do("POST", "/v1/queue/q", change(h, "10")), 404, fsm.CodeReceiptSuperseded)
+	a.expectError(a.do("POST", "/v1/queue/q", change(h, "10")), 404, errcode.ReceiptSuperseded)
 	a.expect("POST", "/v1/queue/q", fmt.Sprintf(`{"Action":"ChangeMessageVisibilityBatch","Entries":[`+
 		`{"Id":"a","ReceiptHandle":%q,"VisibilityTimeout":5},{"Id":"b","ReceiptHandle":%q,"VisibilityTimeout":5}]}`, newer, h), 200,
 		`{"Successful":[{"Id":"a"}],"Failed":[{"Id":"b","Code":"receipt_superseded","Message":"The message was received again or returned by its ID. Use the newest receipt handle."}]}`)
@@ -247,7 +248,7 @@ func TestOneRequestDeletesAndReceives(t *testing.T) {
 		fmt.Sprintf(`{"Messages":[],"DeleteResults":[{"ReceiptHandle":%q,"Deleted":true},`+
 			`{"ReceiptHandle":%q,"Deleted":false,"Code":"message_not_found","Message":"Message not found. It was already deleted, or it belongs to another queue."},`+
 			`{"ReceiptHandle":"made up","Deleted":false,"Code":"message_not_found","Message":"This cluster has not created this ReceiptHandle. Use the one from the response to ReceiveMessage, which has 38 characters."}]}`, next, h))
-	a.expectError(a.do("POST", "/v1/queue/q", `{"Action":"ReceiveMessage","DeleteReceiptHandles":["","","","","","","","","","",""]}`), 400, fsm.CodeInvalid)
+	a.expectError(a.do("POST", "/v1/queue/q", `{"Action":"ReceiveMessage","DeleteReceiptHandles":["","","","","","","","","","",""]}`), 400, errcode.Invalid)
 }
 
 func (n *stateNode) History() *history.History { return n.fsm.History() }

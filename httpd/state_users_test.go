@@ -7,8 +7,9 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/auth"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 )
 
@@ -44,19 +45,19 @@ func TestUsersAreListedAndGetRights(t *testing.T) {
 	}
 	a.expect("PATCH", "/v1/auth/users/ada+x%2Fy", `{"can":[]}`, 200, `{"username":"ada+x/y","can":[]}`)
 	for _, r := range []reply{a.do("PATCH", "/v1/auth/users/admin", `{"can":["manage *"]}`), a.do("DELETE", "/v1/auth/users/admin", "")} {
-		if a.expectError(r, 409, fsm.CodeLastAdmin); !strings.Contains(r.text("detail"), "Give another user the right admin first") {
+		if a.expectError(r, 409, errcode.LastAdmin); !strings.Contains(r.text("detail"), "Give another user the right admin first") {
 			t.Errorf("last admin: %s", r.body)
 		}
 	}
 	for _, name := range []string{"carol", "%ff", "%00", "%E2%80%AE", strings.Repeat("a", 200), "a%20"} {
-		a.expectError(a.do("PATCH", "/v1/auth/users/"+name, `{"can":[]}`), 404, fsm.CodeUserNotFound)
-		a.expectError(a.do("DELETE", "/v1/auth/users/"+name, ""), 404, fsm.CodeUserNotFound)
+		a.expectError(a.do("PATCH", "/v1/auth/users/"+name, `{"can":[]}`), 404, errcode.UserNotFound)
+		a.expectError(a.do("DELETE", "/v1/auth/users/"+name, ""), 404, errcode.UserNotFound)
 	}
 	for body, want := range map[string]string{
 		`{}`: "can must be given", `{"can":null}`: "can must be given", `{"can":["root"]}`: "can must be an array of rights",
 		`{"can":["send"]}`: "can must be an array of rights", `{"can":[],"role":"admin"}`: "role is not a field", `{"can":[],"name":"x"}`: "Allowed fields: can",
 	} {
-		if r := a.expectError(a.do("PATCH", "/v1/auth/users/bob", body), 400, fsm.CodeInvalid); !strings.Contains(r.text("detail"), want) {
+		if r := a.expectError(a.do("PATCH", "/v1/auth/users/bob", body), 400, errcode.Invalid); !strings.Contains(r.text("detail"), want) {
 			t.Errorf("%s: %s", body, r.body)
 		}
 	}
@@ -79,8 +80,8 @@ func TestErrorsNameTheMissingRight(t *testing.T) {
 	a := newStateAPI(t)
 	a.must("POST", "/v1/queues", `{"name":"q"}`)
 	a.as(a.user("bob", "look *"), func() {
-		q := a.expectError(a.do("POST", "/v1/queue/q", testSend), 403, fsm.CodeForbidden).text("detail")
-		missing := a.expectError(a.do("POST", "/v1/queue/p", testSend), 403, fsm.CodeForbidden).text("detail")
+		q := a.expectError(a.do("POST", "/v1/queue/q", testSend), 403, errcode.Forbidden).text("detail")
+		missing := a.expectError(a.do("POST", "/v1/queue/p", testSend), 403, errcode.Forbidden).text("detail")
 		if !strings.Contains(q, `"send q"`) || strings.ReplaceAll(q, "send q", "send p") != missing {
 			t.Errorf("%q and %q", q, missing)
 		}
@@ -97,18 +98,18 @@ func TestLogoutRevokesTheLogin(t *testing.T) {
 	if r := out(first.text("refresh_token")); r.status != 200 {
 		t.Errorf("a second time: %s", r.body)
 	}
-	a.expectError(a.do("POST", "/v1/auth/refresh", `{"refresh_token":"`+first.text("refresh_token")+`"}`), 401, fsm.CodeRefreshInvalid)
+	a.expectError(a.do("POST", "/v1/auth/refresh", `{"refresh_token":"`+first.text("refresh_token")+`"}`), 401, errcode.RefreshInvalid)
 	a.as(first.text("access_token"), func() {
-		a.expectError(a.do("GET", "/v1/queues", ""), 401, fsm.CodeUnauthenticated)
-		a.expectError(a.do("GET", "/v1/cluster", ""), 401, fsm.CodeUnauthenticated)
-		a.expectError(a.do("POST", "/v1/queues", `{"name":"q"}`), 401, fsm.CodeUnauthenticated)
+		a.expectError(a.do("GET", "/v1/queues", ""), 401, errcode.Unauthenticated)
+		a.expectError(a.do("GET", "/v1/cluster", ""), 401, errcode.Unauthenticated)
+		a.expectError(a.do("POST", "/v1/queues", `{"name":"q"}`), 401, errcode.Unauthenticated)
 	})
 	a.as(second.text("access_token"), func() { a.must("GET", "/v1/queues", "") })
 
-	a.expectError(out(second.text("access_token")), 401, fsm.CodeRefreshInvalid)
-	a.expectError(out("x.y.z"), 401, fsm.CodeRefreshInvalid)
-	a.expectError(out(""), 400, fsm.CodeInvalid)
-	a.node.advance(fsm.RefreshTokenLife)
+	a.expectError(out(second.text("access_token")), 401, errcode.RefreshInvalid)
+	a.expectError(out("x.y.z"), 401, errcode.RefreshInvalid)
+	a.expectError(out(""), 400, errcode.Invalid)
+	a.node.advance(limits.RefreshTokenLife)
 	if r := out(second.text("refresh_token")); r.status != 200 {
 		t.Errorf("an expired token has nothing to end: %s", r.body)
 	}
@@ -125,7 +126,7 @@ func TestLogoutWithASlowClock(t *testing.T) {
 	a.as(access, func() { a.must("GET", "/v1/queues", "") })
 	a.must("POST", "/v1/auth/logout", `{"refresh_token":"`+refresh+`"}`)
 	tick := &fsmpb.Command{Op: &fsmpb.Command_Tick{Tick: &fsmpb.Tick{}}}
-	for _, ahead := range []time.Duration{fsm.AccessTokenLife, fsm.RefreshTokenLife} {
+	for _, ahead := range []time.Duration{limits.AccessTokenLife, limits.RefreshTokenLife} {
 		a.node.advance(ahead)
 		if _, err := a.server.node.(auth.Cluster).Propose(t.Context(), tick); err != nil {
 			t.Fatal(err)
@@ -137,7 +138,7 @@ func TestLogoutWithASlowClock(t *testing.T) {
 			a.expectError(a.do("POST", "/v1/queues", `{"name":"q"}`), 401, auth.CodeTokenExpired)
 		})
 	}
-	a.expectError(a.do("POST", "/v1/auth/refresh", `{"refresh_token":"`+refresh+`"}`), 401, fsm.CodeRefreshInvalid)
+	a.expectError(a.do("POST", "/v1/auth/refresh", `{"refresh_token":"`+refresh+`"}`), 401, errcode.RefreshInvalid)
 }
 
 func TestClosedRegistration(t *testing.T) {
@@ -153,9 +154,9 @@ func TestClosedRegistration(t *testing.T) {
 		}
 	})
 	a.as(bob, func() { a.expectError(register("eve"), 403, apierror.CodeRegistrationClosed) })
-	a.as("x.y.z", func() { a.expectError(register("eve"), 401, fsm.CodeUnauthenticated) })
+	a.as("x.y.z", func() { a.expectError(register("eve"), 401, errcode.Unauthenticated) })
 	a.expect("POST", "/v1/auth/register", `{"username":"eve","password":"12345678"}`, 200, `{"username":"eve"}`)
-	a.expectError(register("eve"), 409, fsm.CodeUserExists)
+	a.expectError(register("eve"), 409, errcode.UserExists)
 
 	a.expect("POST", "/v1/auth/register", `{"username":"fay","password":"12345678","can":["look *"]}`, 200, `{"username":"fay"}`)
 	if r := a.must("GET", "/v1/auth/users", ""); !strings.Contains(r.body, `"eve","can":[]`) || !strings.Contains(r.body, `"fay","can":["look *"]`) {
@@ -170,8 +171,8 @@ func TestOpenRegistration(t *testing.T) {
 		t.Errorf("the users are %s", r.body)
 	}
 	const chosen = `{"username":"fay","password":"12345678","can":["manage *"]}`
-	a.as("", func() { a.expectError(a.do("POST", "/v1/auth/register", chosen), 401, fsm.CodeUnauthenticated) })
-	a.as(a.user("bob", "manage *"), func() { a.expectError(a.do("POST", "/v1/auth/register", chosen), 403, fsm.CodeForbidden) })
+	a.as("", func() { a.expectError(a.do("POST", "/v1/auth/register", chosen), 401, errcode.Unauthenticated) })
+	a.as(a.user("bob", "manage *"), func() { a.expectError(a.do("POST", "/v1/auth/register", chosen), 403, errcode.Forbidden) })
 	a.must("POST", "/v1/auth/register", chosen)
 }
 
@@ -191,13 +192,13 @@ func TestResetPassword(t *testing.T) {
 	a.must("POST", "/v1/auth/register", bobsCredentials)
 	old := a.login()
 	a.expect("POST", "/v1/auth/reset-password", `{"username":"bob","new_password":"better horse"}`, 200, `{"username":"bob"}`)
-	a.as(old.text("access_token"), func() { a.expectError(a.do("GET", "/v1/queues", ""), 401, fsm.CodeUnauthenticated) })
+	a.as(old.text("access_token"), func() { a.expectError(a.do("GET", "/v1/queues", ""), 401, errcode.Unauthenticated) })
 	a.expectError(a.do("POST", "/v1/auth/login", bobsCredentials), 401, auth.CodeInvalidCredentials)
 	a.must("POST", "/v1/auth/login", `{"username":"bob","password":"better horse"}`)
-	a.expectError(a.do("POST", "/v1/auth/reset-password", `{"username":"eve","new_password":"better horse"}`), 404, fsm.CodeUserNotFound)
-	a.expectError(a.do("POST", "/v1/auth/reset-password", `{"username":"\u202e","new_password":"better horse"}`), 404, fsm.CodeUserNotFound)
-	a.expectError(a.do("POST", "/v1/auth/reset-password", `{"username":"bob","new_password":"short"}`), 400, fsm.CodeInvalid)
-	a.expectError(a.do("POST", "/v1/auth/reset-password", `{"new_password":"better horse"}`), 400, fsm.CodeInvalid)
+	a.expectError(a.do("POST", "/v1/auth/reset-password", `{"username":"eve","new_password":"better horse"}`), 404, errcode.UserNotFound)
+	a.expectError(a.do("POST", "/v1/auth/reset-password", `{"username":"\u202e","new_password":"better horse"}`), 404, errcode.UserNotFound)
+	a.expectError(a.do("POST", "/v1/auth/reset-password", `{"username":"bob","new_password":"short"}`), 400, errcode.Invalid)
+	a.expectError(a.do("POST", "/v1/auth/reset-password", `{"new_password":"better horse"}`), 400, errcode.Invalid)
 }
 
 func TestResetPasswordWithTheLocalSecret(t *testing.T) {
@@ -218,13 +219,13 @@ func TestResetPasswordWithTheLocalSecret(t *testing.T) {
 	}
 	const good, here = `{"username":"admin","new_password":"better horse"}`, "127.0.0.1:4"
 	for _, proxy := range []string{"X-Forwarded-For", "Forwarded", "Via"} {
-		a.expectError(reset("s", good, here, proxy), 403, fsm.CodeForbidden)
+		a.expectError(reset("s", good, here, proxy), 403, errcode.Forbidden)
 	}
-	a.expectError(reset("s", good, "192.0.2.1:4"), 403, fsm.CodeForbidden)
-	a.expectError(resetAt("rebound.example:9080", "s", good, here), 403, fsm.CodeForbidden)
-	a.expectError(reset("wrong", good, here), 401, fsm.CodeUnauthenticated)
-	a.expectError(reset("", good, here), 401, fsm.CodeUnauthenticated)
-	a.expectError(reset("s", `{"username":"admin","new_password":"short"}`, here), 400, fsm.CodeInvalid)
+	a.expectError(reset("s", good, "192.0.2.1:4"), 403, errcode.Forbidden)
+	a.expectError(resetAt("rebound.example:9080", "s", good, here), 403, errcode.Forbidden)
+	a.expectError(reset("wrong", good, here), 401, errcode.Unauthenticated)
+	a.expectError(reset("", good, here), 401, errcode.Unauthenticated)
+	a.expectError(reset("s", `{"username":"admin","new_password":"short"}`, here), 400, errcode.Invalid)
 	if box.value != "s" {
 		t.Fatal("a rejected request has used up the secret")
 	}
@@ -232,7 +233,7 @@ func TestResetPasswordWithTheLocalSecret(t *testing.T) {
 		t.Errorf("reset: %d %s", r.status, r.body)
 	}
 	a.must("POST", "/v1/auth/login", `{"username":"admin","password":"better horse"}`)
-	if r := a.expectError(reset("s", good, here), 401, fsm.CodeUnauthenticated); !strings.Contains(r.text("detail"), "after each use") {
+	if r := a.expectError(reset("s", good, here), 401, errcode.Unauthenticated); !strings.Contains(r.text("detail"), "after each use") {
 		t.Errorf("a used secret: %s", r.body)
 	}
 	if r := reset("s'", good, "[::1]:4"); r.status != 200 {
@@ -244,5 +245,5 @@ func TestResetPasswordWithTheLocalSecret(t *testing.T) {
 	r := httptest.NewRequest("POST", "/v1/auth/reset-password", strings.NewReader(good))
 	r.Header.Set("Authorization", "Local ")
 	r.RemoteAddr, r.Host = here, "localhost"
-	without.expectError(without.send(r), 401, fsm.CodeUnauthenticated)
+	without.expectError(without.send(r), 401, errcode.Unauthenticated)
 }

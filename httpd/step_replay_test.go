@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 )
 
 const levelFeatures = editionFeatures + ", level"
@@ -77,7 +78,7 @@ func TestInvalidReplayTimeChangesNothing(t *testing.T) {
 	c.undocumented = true // the values are invalid
 	for _, value := range []string{"-1", "1.5", `"1000"`, "true"} {
 		for _, r := range c.withReplayTime(value) {
-			c.rejectsWith(r, 400, fsm.CodeInvalid, ".ReplayMs must be a")
+			c.rejectsWith(r, 400, errcode.Invalid, ".ReplayMs must be a")
 		}
 	}
 	c.is(`"State":"leased","Steps":null`, 0)

@@ -10,7 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 	"github.com/prometheus/common/expfmt"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 )
 
 const (
@@ -60,12 +60,12 @@ func (r *rig) rollbacks() {
 	p, receipt, refunds := r.beginCharge()
 	older := r.dial()
 	older.send(renewalFrame, 1, receipt, `"Try":{`+shipTry+`}`)
-	older.expect(1, fsm.CodeInvalid)
+	older.expect(1, errcode.Invalid)
 	older.send(returnFrame, 2, receipt, `"Wait":{`+callOf(refunds, `{"MessageBody":"x"}`)+`,"Commit":true}`)
-	older.expect(2, fsm.CodeInvalid)
+	older.expect(2, errcode.Invalid)
 
 	p.send(stopFrame, 4, true)
-	p.expect(4, fsm.CodeInvalid)
+	p.expect(4, errcode.Invalid)
 	p.send(stopFrame, 5, false)
 	p.expect(5, "")
 	for range 2 { // the session knows the repeat

@@ -7,7 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 const (
@@ -104,7 +105,7 @@ func TestStopSendsTheCompensation(t *testing.T) {
 	c.is(`"Rollback":{"State":"held","Compensations":1}`, 0)
 
 	c.shows(c.byID("StopMessage", `"Reason":"customer"`), `{"Warnings":null}`)
-	refund := fsm.MessageID(2)
+	refund := jobid.Format(2)
 	c.is(`"State":"cancelled","Rollback":{"State":"rolled_back"},"Stop":{"Reason":"customer"},
 		"Steps":[{"Kind":"compensation","Name":"charge","Queue":"refunds","Value":"first",
 		"MessageId":"`+refund+`"}]`, 1)
@@ -237,7 +238,7 @@ func TestInvalidRollbackOptionsChangeNothing(t *testing.T) {
 		c.rejectsWith(c.byReceipt("ReturnMessage", `"Wait":{`+call+option+`}`), status, code, detail)
 	}
 	const valid = `"Queue":"refunds","MessageBody":"x"`
-	large := `"Queue":"refunds","MessageBody":"` + strings.Repeat("x", fsm.MaxStepBytes+1) + `"`
+	large := `"Queue":"refunds","MessageBody":"` + strings.Repeat("x", limits.MaxStepBytes+1) + `"`
 	rejects(`"MessageBody":"x"`, 400, "invalid", "OnRollback.Queue must")
 	rejects(`"Queue":"refunds"`, 400, "invalid", "OnRollback.MessageBody must")
 	rejects(valid+`,"MessageDeduplicationId":"k"`, 400, "invalid", "always sends it")

@@ -7,8 +7,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/httpd/internal/quota"
 	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
@@ -35,7 +36,7 @@ func (r *rig) steps() {
 	p.send(`{$T,"RenewLease":[{"Number":2,$Q,"ReceiptHandle":%q,"VisibilityTimeout":9,"Step":{"Name":"a","Value":"\"é\""}}]}`, h)
 	p.expect(2, "")
 	p.send(wait, 3, h, callOf("none", `{"MessageBody":"x"}`))
-	if e := p.expect(3, fsm.CodeQueueNotFound).Error; !strings.HasPrefix(e.Detail, "No child was sent") {
+	if e := p.expect(3, errcode.QueueNotFound).Error; !strings.HasPrefix(e.Detail, "No child was sent") {
 		r.t.Errorf("a call without its queue: %+v", e)
 	}
 	p.send(wait, 4, h, `"Kind":"signal","Name":"go"`)
@@ -47,7 +48,7 @@ func (r *rig) steps() {
 		}
 	}
 	p.send(`{$T,"SignalMessage":[{"Number":6,$Q,"MessageId":"ffff","Name":"go"}]}`)
-	if e := p.expect(6, fsm.CodeMessageNotFound).Error; !strings.HasPrefix(e.Detail, "The signal was not stored") {
+	if e := p.expect(6, errcode.MessageNotFound).Error; !strings.HasPrefix(e.Detail, "The signal was not stored") {
 		r.t.Errorf("a signal without its job: %+v", e)
 	}
 	frame, h = worker.nextJob()
@@ -65,7 +66,7 @@ func (r *rig) steps() {
 		r.t.Errorf("the delivery to an older worker: %s", frame)
 	}
 	p.send(`{$T,"StopMessage":[{"Number":9,$Q,"MessageId":%q},{"Number":10,$Q,"MessageDeduplicationId":"k","Reason":"r"}]}`, id)
-	p.expect(9, fsm.CodeInvalid)
+	p.expect(9, errcode.Invalid)
 	p.expect(10, "")
 	r.showsJob(r.peekJob(r.queue, id), `"Stop":{"Reason":"r"}`)
 }
@@ -75,8 +76,8 @@ func TestStepSizeIsEnough(t *testing.T) {
 	for kind := range fsmpb.StepKind_name {
 		e := &fsmpb.Step{
 			Kind: fsmpb.StepKind(kind), Name: text, Value: text, Error: text, By: text, Queue: "q",
-			AtMs: 1, BeganMs: 1, VoidMs: 1, Index: math.MaxUint32, Children: make([]uint64, fsm.MaxChildren),
-			SavedIn: "q", ReplayMs: fsm.MaxReplayMS, Parallel: true, Hashes: make([]byte, fsm.MaxChildren*fsm.ItemHashBytes),
+			AtMs: 1, BeganMs: 1, VoidMs: 1, Index: math.MaxUint32, Children: make([]uint64, limits.MaxChildren),
+			SavedIn: "q", ReplayMs: limits.MaxReplayMS, Parallel: true, Hashes: make([]byte, limits.MaxChildren*limits.ItemHashBytes),
 		}
 		if got := len(wire.Encoded(wire.StepsOf([]*fsmpb.Step{e}))); int64(got) > quota.StepSize(e) {
 			t.Errorf("%s has %d bytes, and %d are reserved", e.Kind, got, quota.StepSize(e))

@@ -10,7 +10,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 func (a *testAPI) saveStep(receipt, step string) reply {
@@ -57,7 +59,7 @@ func TestJobWithEveryKindOfEntry(t *testing.T) {
 	a.shows(a.beginWait(next(), `"Kind":"signal","Name":"go"`, `,"DelaySeconds":0`), `{"State":"ready"}`)
 
 	a.shows(a.beginWait(next(), callOf("kids", `{"MessageBody":"x"},{"MessageBody":"y","ReadyAt":"2027-01-15T09:00:00Z"}`), ""), `{}`)
-	first, second := fsm.MessageID(2), fsm.MessageID(3)
+	first, second := jobid.Format(2), jobid.Format(3)
 	a.showsJob(a.peekJob("kids", second), `"Until":"2027-01-15T09:00:00Z","Parent":{"Queue":"q","MessageId":"`+id+`","Index":1}`)
 	a.shows(a.action("kids", "DeleteMessage", `"ReceiptHandle":%q,"Result":"3"`, handle(t, a.action("kids", "ReceiveMessage", `"Worker":"w"`))), `{}`)
 	a.showsJob(a.peekJob("q", id), `"Waiting":{"Kind":"call","Name":"c","Children":2,"Open":1}`)
@@ -105,14 +107,14 @@ func TestWrongStepsAndWaitsHaveNoEffect(t *testing.T) {
 	id, h := a.startJob("q", "")
 	for step, detail := range map[string]string{
 		`"Value":"1"`: "Step.Name must be 1 to 128 bytes",
-		`"Name":"` + strings.Repeat("é", 65) + `"`:                             "this one has 130",
-		`"Name":"a","Value":{"b":1}`:                                           "Step.Value must be a string",
-		`"Name":"a","Value":"1","Error":"e"`:                                   "Step.Error must not be given with Value",
-		`"Name":"a","Error":""`:                                                "Step.Error must not be empty",
-		`"Name":"a","Valeu":"1"`:                                               "Valeu",
-		`"Name":"a","Value":"` + strings.Repeat("x", fsm.MaxStepBytes+1) + `"`: "Step.Value must be at most 262144 bytes",
+		`"Name":"` + strings.Repeat("é", 65) + `"`:                                "this one has 130",
+		`"Name":"a","Value":{"b":1}`:                                              "Step.Value must be a string",
+		`"Name":"a","Value":"1","Error":"e"`:                                      "Step.Error must not be given with Value",
+		`"Name":"a","Error":""`:                                                   "Step.Error must not be empty",
+		`"Name":"a","Valeu":"1"`:                                                  "Valeu",
+		`"Name":"a","Value":"` + strings.Repeat("x", limits.MaxStepBytes+1) + `"`: "Step.Value must be at most 262144 bytes",
 	} {
-		a.rejectsWith(a.saveStep(h, step), 400, fsm.CodeInvalid, detail)
+		a.rejectsWith(a.saveStep(h, step), 400, errcode.Invalid, detail)
 	}
 	const child, sleep = `{"MessageBody":"x"}`, `"Kind":"sleep","Name":"n"`
 	large := `{"MessageBody":"` + strings.Repeat("x", 600_000) + `"}`
@@ -149,7 +151,7 @@ func TestWrongStepsAndWaitsHaveNoEffect(t *testing.T) {
 		`"ReceiptHandle":"` + h + `","Dead":true,"FailedSignal":1`:     "FailedSignal must be given only with FailedStep",
 		`"ReceiptHandle":"` + h + `","Dead":true,"FailedSignal":0`:     "FailedSignal must be a whole number from 1 to 2100",
 	} {
-		a.rejectsWith(a.action("q", "ReturnMessage", "%s", fields), 400, fsm.CodeInvalid, detail)
+		a.rejectsWith(a.action("q", "ReturnMessage", "%s", fields), 400, errcode.Invalid, detail)
 	}
 	if r := a.showsJob(a.peekJob("q", id), `"State":"leased"`); strings.Contains(r.body, "Step") {
 		t.Errorf("the job has entries: %s", r.body)
@@ -162,7 +164,7 @@ func TestWrongStepsAndWaitsHaveNoEffect(t *testing.T) {
 func TestChildrenInTheirParentsQueue(t *testing.T) {
 	a := newQueueAPI(t, `,"max_length":1`)
 	_, h := a.startJob("q", "")
-	call := callOf("q", numbers(1, fsm.MaxChildren, `{"MessageBody":"x"}`))
+	call := callOf("q", numbers(1, limits.MaxChildren, `{"MessageBody":"x"}`))
 	a.shows(a.beginWait(h, call, ""), `{"State":"delayed"}`)
 	h = handle(t, a.action("q", "ReceiveMessage", `"Worker":"w"`))
 	a.rejectsWith(a.beginWait(h, call, ""), 400, "invalid_step", "would have 1001 messages, and the limit is 1000")
@@ -172,16 +174,16 @@ func TestStepsAndWaitsInBatches(t *testing.T) {
 	a := newQueueAPI(t, "")
 	_, h := a.startJob("q", "")
 	save := func(first, count int) reply {
-		step := `"Step":{"Name":"s#","Value":"` + strings.Repeat("x", fsm.MaxStepBytes) + `"}`
+		step := `"Step":{"Name":"s#","Value":"` + strings.Repeat("x", limits.MaxStepBytes) + `"}`
 		return a.action("q", "ChangeMessageVisibilityBatch", `"Entries":[%s]`,
 			numbers(first, count, `{"Id":"#","VisibilityTimeout":9,"ReceiptHandle":"`+h+`",`+step+`}`))
 	}
-	a.rejectsWith(save(1, 5), 400, fsm.CodeInvalid, "Step.Value and Step.Error together")
+	a.rejectsWith(save(1, 5), 400, errcode.Invalid, "Step.Value and Step.Error together")
 	a.shows(save(1, 4), `{"Successful":[{"Id":"1"},{"Id":"2"},{"Id":"3"}],"Failed":[{"Id":"4","Code":"invalid_step"}]}`)
 	call := func(count int, wait string) reply {
 		return a.action("q", "ReturnMessageBatch", `"Entries":[%s]`, numbers(1, count, `{"Id":"#","ReceiptHandle":"`+h+`","Wait":{`+wait+`}}`))
 	}
-	a.rejectsWith(call(3, callOf("q", numbers(1, 400, `{"MessageBody":"x"}`))), 400, fsm.CodeInvalid, "1000 children together")
+	a.rejectsWith(call(3, callOf("q", numbers(1, 400, `{"MessageBody":"x"}`))), 400, errcode.Invalid, "1000 children together")
 	a.shows(call(1, callOf("none", `{"MessageBody":"x"}`)),
 		`{"Failed":[{"Message":"No child was sent, because there is no queue none. Create it, or choose another one."}]}`)
 	a.shows(call(1, callOf("q", `{"MessageBody":"x"}`)), `{"Successful":[{"State":"delayed"}]}`)
@@ -192,20 +194,20 @@ func TestSignals(t *testing.T) {
 	id := a.sendUnique("1", "replace")
 	const signal = `{"Action":"SignalMessage","MessageDeduplicationId":"k","Name":"n","Value":"secret"}`
 	a.expectReplay(a.keyed("q", signal, "i"), a.keyed("q", signal, "i"))
-	a.expectError(a.keyed("q", strings.Replace(signal, `"k"`, `"another-job"`, 1), "i"), 404, fsm.CodeMessageNotFound)
+	a.expectError(a.keyed("q", strings.Replace(signal, `"k"`, `"another-job"`, 1), "i"), 404, errcode.MessageNotFound)
 	for _, part := range []string{`"n"`, `"secret"`} {
-		a.expectError(a.keyed("q", strings.Replace(signal, part, `"other"`, 1), "i"), 409, fsm.CodeKeyReused)
+		a.expectError(a.keyed("q", strings.Replace(signal, part, `"other"`, 1), "i"), 409, errcode.KeyReused)
 	}
 	a.showsJob(a.peekJob("q", id), `"StepCount":1`)
 	for _, job := range []string{`"MessageId":"ff"`, `"MessageDeduplicationId":"other"`} {
-		a.rejectsWith(a.action("q", "SignalMessage", `%s,"Name":"n"`, job), 404, fsm.CodeMessageNotFound, "The signal was not stored")
+		a.rejectsWith(a.action("q", "SignalMessage", `%s,"Name":"n"`, job), 404, errcode.MessageNotFound, "The signal was not stored")
 	}
-	a.rejectsWith(a.action("q", "SignalMessage", `"Name":"n"`), 400, fsm.CodeInvalid, "MessageId must be given")
-	large := fmt.Sprintf(`"MessageId":%q,"Name":"n","Value":%q`, id, strings.Repeat("x", fsm.MaxStepBytes))
+	a.rejectsWith(a.action("q", "SignalMessage", `"Name":"n"`), 400, errcode.Invalid, "MessageId must be given")
+	large := fmt.Sprintf(`"MessageId":%q,"Name":"n","Value":%q`, id, strings.Repeat("x", limits.MaxStepBytes))
 	a.shows(a.action("q", "SignalMessage", "%s", large), `{"MessageId":"`+id+`"}`)
-	a.rejectsWith(a.action("q", "SignalMessage", "%s", large), 409, fsm.CodeLimitReached, "the limit is 524288")
+	a.rejectsWith(a.action("q", "SignalMessage", "%s", large), 409, errcode.LimitReached, "the limit is 524288")
 	a.as(a.keyWith("send q"), func() {
-		a.rejectsWith(a.action("q", "SignalMessage", `"MessageId":%q,"Name":"n"`, id), 403, fsm.CodeForbidden, "manage q")
+		a.rejectsWith(a.action("q", "SignalMessage", `"MessageId":%q,"Name":"n"`, id), 403, errcode.Forbidden, "manage q")
 		own := a.action("q", "SendMessage", `"MessageBody":"x","KeepSeconds":9`).text("MessageId")
 		a.shows(a.action("q", "SignalMessage", `"MessageId":%q,"Name":"n","Value":"secret"`, own), `{}`)
 		if r := a.showsJob(a.peekJob("q", own), `"Steps":[{"Name":"n"}]`); strings.Contains(r.body, "secret") {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/httpd/internal/api"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
@@ -21,7 +21,7 @@ func (s *Server) openStream(ctx context.Context, r *api.Request) (any, error) {
 	asWrite := *r.HTTP
 	asWrite.Method = http.MethodPost
 	if err := s.crossOrigin.Check(&asWrite); err != nil {
-		return nil, &fsm.Error{Code: apierror.CodeForeignPage, Cause: err}
+		return nil, &errcode.Error{Code: apierror.CodeForeignPage, Cause: err}
 	}
 	// A revoked credential can still have a valid signature, or be in the cache. The state of this node may be older than a valid one.
 	if _, err := r.Caller.ReadStale(ctx, &fsmpb.Query{Op: &fsmpb.Query_CheckPrincipal{CheckPrincipal: &fsmpb.CheckPrincipal{}}}); err != nil {

@@ -11,7 +11,8 @@ import (
 	"github.com/coder/websocket"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 	"github.com/fastqueue/fastqueue/httpd/internal/streamtest"
 )
@@ -20,11 +21,11 @@ import (
 func (r *rig) documentedFrames() {
 	r.must("POST", "/v1/queues", `{"name":"orders"}`)
 	earlier := r.must("POST", "/v1/queue/"+r.queue, `{"Action":"SendMessage","MessageBody":"earlier"}`)
-	number, _ := fsm.ParseMessageID(earlier.fields["MessageId"].(string))
+	number, _ := jobid.Parse(earlier.fields["MessageId"].(string))
 	p := r.dial()
 	began := p.time
 	for _, text := range streamtest.FramesOfTheDocument(r.t, "..") {
-		text = strings.ReplaceAll(text, fsm.MessageID(1), fsm.MessageID(number+1))
+		text = strings.ReplaceAll(text, jobid.Format(1), jobid.Format(number+1))
 		var shown map[string]any
 		noError(r.t, json.Unmarshal([]byte(text), &shown))
 		results, _ := shown["Results"].([]any)
@@ -114,7 +115,7 @@ func (r *rig) invalidOperations() {
 	p.send(`{"SendMessage":[{"Number":1,$Q,"MessageBody":"no time"}]}`)
 	p.expect(1, "invalid")
 	p.send(`{$T,"SendMessage":[{"Number":2,$Q,"MessageBody":%q},{"Number":3,$Q,"MessageBody":"x"}]}`, strings.Repeat("x", 1<<20+1))
-	p.expect(2, fsm.CodeMessageTooLong)
+	p.expect(2, errcode.MessageTooLong)
 	p.expect(3, "")
 	r.expectMessages(1)
 }

@@ -19,7 +19,9 @@ import (
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/cluster/transport"
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/httpd/internal/quota"
 )
 
@@ -200,10 +202,10 @@ func (n *hinderedNode) Merge(by *fsmpb.Principal, part *fsmpb.Part, patient bool
 	}
 	isNew := func(o *fsmpb.Operation) bool { return o.Change.GetStep().GetReplayMs() > 0 }
 	if n.upgrading.Load() && slices.ContainsFunc(part.Operations, isNew) {
-		go done(nil, false, &fsm.Error{Code: fsm.CodeUpgradeUnfinished})
+		go done(nil, false, &errcode.Error{Code: errcode.UpgradeUnfinished})
 		return
 	}
-	n.Node.Merge(by, part, patient, deadline, func(results []*fsmpb.OperationResult, doubt bool, err *fsm.Error) {
+	n.Node.Merge(by, part, patient, deadline, func(results []*fsmpb.OperationResult, doubt bool, err *errcode.Error) {
 		go func() {
 			n.slow.RLock()
 			defer n.slow.RUnlock()
@@ -219,7 +221,7 @@ func (n *hinderedNode) Receive(ctx context.Context, c *fsmpb.Command, wait time.
 	defer n.asked.Add(-int64(c.GetReceiveMessage().GetMax()))
 	defer n.open.Add(-1)
 	if n.open.Add(1) > 1 && n.onePoll.Swap(false) {
-		return nil, &fsm.Error{Code: fsm.CodeTooManyLongPolls}
+		return nil, &errcode.Error{Code: errcode.TooManyLongPolls}
 	}
 	defer time.Sleep(time.Duration(n.stall.Swap(0)))
 	if release := n.holdJobs.Swap(nil); release != nil {
@@ -239,14 +241,14 @@ func (n *hinderedNode) Read(ctx context.Context, q *fsmpb.Query) (*fsmpb.QueryRe
 	n.reads.Add(1)
 	for ; n.silence.Load() > 0; time.Sleep(time.Millisecond) {
 		if ctx.Err() != nil {
-			return nil, &fsm.Error{Code: cluster.CodeNoLeaderToRead}
+			return nil, &errcode.Error{Code: cluster.CodeNoLeaderToRead}
 		}
 	}
 	n.slow.RLock()
 	defer n.slow.RUnlock()
 	began := time.Now()
 	result, err := n.Node.Read(ctx, q)
-	if time.Since(began) >= fsm.MaxWait-time.Second { // the server can subtract the time that it has used
+	if time.Since(began) >= limits.MaxWait-time.Second { // the server can subtract the time that it has used
 		n.overdue.Add(1)
 	}
 	return result, err

@@ -9,8 +9,9 @@ import (
 
 	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/cluster"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 )
 
@@ -33,7 +34,7 @@ func (a *testAPI) login() reply {
 
 func TestRegisterAndLogin(t *testing.T) {
 	a := register(t)
-	r := a.expectError(a.do("POST", "/v1/auth/register", bobsCredentials), 409, fsm.CodeUserExists)
+	r := a.expectError(a.do("POST", "/v1/auth/register", bobsCredentials), 409, errcode.UserExists)
 	if r.text("outcome") != "not_applied" {
 		t.Errorf("register twice: %s", r.body)
 	}
@@ -47,7 +48,7 @@ func TestRegisterAndLogin(t *testing.T) {
 	a.token = pair.text("access_token")
 	a.must("GET", "/v1/queues", "")
 	a.token = pair.text("refresh_token")
-	a.expectError(a.do("GET", "/v1/queues", ""), 401, fsm.CodeUnauthenticated)
+	a.expectError(a.do("GET", "/v1/queues", ""), 401, errcode.Unauthenticated)
 }
 
 func TestWrongCredentials(t *testing.T) {
@@ -88,14 +89,14 @@ func TestRetriedRefreshReturnsTheSameTokens(t *testing.T) {
 		t.Errorf("again within 10 s: %s, want %s", again.body, second.body)
 	}
 	a.node.advance(2 * time.Second)
-	a.expectError(refresh(first.text("refresh_token")), 401, fsm.CodeRefreshReused)
-	a.expectError(refresh(second.text("refresh_token")), 401, fsm.CodeRefreshInvalid)
+	a.expectError(refresh(first.text("refresh_token")), 401, errcode.RefreshReused)
+	a.expectError(refresh(second.text("refresh_token")), 401, errcode.RefreshInvalid)
 
 	third := a.login()
-	a.expectError(refresh(third.text("access_token")), 401, fsm.CodeRefreshInvalid)
-	a.expectError(refresh("x.y.z"), 401, fsm.CodeRefreshInvalid)
-	a.node.advance(fsm.RefreshTokenLife)
-	a.expectError(refresh(third.text("refresh_token")), 401, fsm.CodeRefreshInvalid)
+	a.expectError(refresh(third.text("access_token")), 401, errcode.RefreshInvalid)
+	a.expectError(refresh("x.y.z"), 401, errcode.RefreshInvalid)
+	a.node.advance(limits.RefreshTokenLife)
+	a.expectError(refresh(third.text("refresh_token")), 401, errcode.RefreshInvalid)
 }
 
 func TestChangePasswordRevokesTokens(t *testing.T) {
@@ -104,8 +105,8 @@ func TestChangePasswordRevokesTokens(t *testing.T) {
 	a.expect("POST", "/v1/auth/change-password", `{"username":"bob","old_password":"correct horse","new_password":"better horse"}`,
 		200, `{"username":"bob"}`)
 	a.token = old
-	a.expectError(a.do("GET", "/v1/queues", ""), 401, fsm.CodeUnauthenticated)
-	a.expectError(a.do("POST", "/v1/queues", `{"name":"q"}`), 401, fsm.CodeUnauthenticated)
+	a.expectError(a.do("GET", "/v1/queues", ""), 401, errcode.Unauthenticated)
+	a.expectError(a.do("POST", "/v1/queues", `{"name":"q"}`), 401, errcode.Unauthenticated)
 	a.expectError(a.do("POST", "/v1/auth/login", bobsCredentials), 401, auth.CodeInvalidCredentials)
 	a.must("POST", "/v1/auth/login", `{"username":"bob","password":"better horse"}`)
 }
@@ -114,7 +115,7 @@ func TestDeleteUserRevokesTokens(t *testing.T) {
 	a := register(t)
 	a.token = a.login().text("access_token")
 	a.expect("POST", "/v1/auth/delete", bobsCredentials, 200, `{"message":"User deleted successfully"}`)
-	a.expectError(a.do("GET", "/v1/queues", ""), 401, fsm.CodeUnauthenticated)
+	a.expectError(a.do("GET", "/v1/queues", ""), 401, errcode.Unauthenticated)
 	a.expectError(a.do("POST", "/v1/auth/login", bobsCredentials), 401, auth.CodeInvalidCredentials)
 }
 
@@ -131,7 +132,7 @@ func TestAuthorizationHeader(t *testing.T) {
 			t.Errorf("%q: %d %s", decode.Clip(header), got.status, got.body)
 		}
 		if !ok {
-			a.expectError(got, 401, fsm.CodeUnauthenticated)
+			a.expectError(got, 401, errcode.Unauthenticated)
 		}
 	}
 }
@@ -140,7 +141,7 @@ func TestAuthorizationHeader(t *testing.T) {
 func TestTokenExpires(t *testing.T) {
 	a := newAPI(t)
 	a.must("GET", "/v1/queues", "")
-	a.node.advance(fsm.AccessTokenLife - time.Second)
+	a.node.advance(limits.AccessTokenLife - time.Second)
 	a.must("GET", "/v1/queues", "")
 	a.node.advance(time.Second)
 	a.expectError(a.do("GET", "/v1/queues", ""), 401, auth.CodeTokenExpired)
@@ -160,7 +161,7 @@ func TestUnknownSigningKeysAreLookedUp(t *testing.T) {
 	a.expectError(a.do("GET", "/v1/queues", ""), 503, cluster.CodeNoLeader)
 	a.node.err = nil
 	a.node.leader = &fsmpb.Keys{SigningKeys: a.node.leader.SigningKeys[:1]}
-	a.expectError(a.do("GET", "/v1/queues", ""), 401, fsm.CodeUnauthenticated)
+	a.expectError(a.do("GET", "/v1/queues", ""), 401, errcode.Unauthenticated)
 }
 
 // The cache must not accept tokens of a removed signing key.
@@ -169,7 +170,7 @@ func TestRemovedSigningKeys(t *testing.T) {
 	a.must("GET", "/v1/queues", "")
 	a.node.keys = &fsmpb.Keys{SigningKeys: a.node.leader.SigningKeys[:1]}
 	a.node.leader = a.node.keys
-	a.expectError(a.do("GET", "/v1/queues", ""), 401, fsm.CodeUnauthenticated)
+	a.expectError(a.do("GET", "/v1/queues", ""), 401, errcode.Unauthenticated)
 }
 
 // The node must not propose a login that it cannot create tokens for.

@@ -5,7 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // Every error has status 400 and names the field and the allowed values. Nothing is proposed.
@@ -72,7 +73,7 @@ func TestValidation(t *testing.T) {
 	} {
 		t.Run(c.path+c.body, func(t *testing.T) {
 			a := newAPI(t)
-			r := a.expectError(a.do(c.method, c.path, c.body), 400, fsm.CodeInvalid)
+			r := a.expectError(a.do(c.method, c.path, c.body), 400, errcode.Invalid)
 			if r.text("detail") != c.detail || r.text("outcome") != "not_applied" {
 				t.Errorf("got  %s\nwant %s", r.body, c.detail)
 			}
@@ -93,8 +94,8 @@ func TestLimitsAreInclusive(t *testing.T) {
 	a.must("PATCH", "/v1/queues/a", `{"max_length":1,"visibility_timeout":0}`)
 	a.must("PATCH", "/v1/queues/a", `{"max_length":null}`)
 	for _, ends := range [][5]int{
-		{0, -fsm.MaxPriority, 1, 0, 0},
-		{int(fsm.MaxDelay.Seconds()), fsm.MaxPriority, fsm.MaxReceive, int(fsm.MaxVisibilityTimeout.Seconds()), int(fsm.MaxWait.Seconds())},
+		{0, -limits.MaxPriority, 1, 0, 0},
+		{int(limits.MaxDelay.Seconds()), limits.MaxPriority, limits.MaxReceive, int(limits.MaxVisibilityTimeout.Seconds()), int(limits.MaxWait.Seconds())},
 	} {
 		a.must("POST", "/v1/queue/A-z_9", fmt.Sprintf(`{"Action":"SendMessage","MessageBody":"x","DelaySeconds":%d,"Priority":%d}`, ends[0], ends[1]))
 		if m := a.node.commands[len(a.node.commands)-1].GetSendMessage().Messages[0]; int(*m.DelayS) != ends[0] || int(m.Priority) != ends[1] {

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 )
 
 // version returns the version of a job of q, or nil.
@@ -41,7 +41,7 @@ func TestEveryActionTakesAVersion(t *testing.T) {
 		a.shows(a.action("q", "ReturnMessage", `"ReceiptHandle":%q,"Error":"down","Dead":true`, receipt), `{"State":"dead"}`)
 		dead := a.seen(id)
 
-		a.rejectsWith(a.action("q", test.action, "%s%s", running, test.fields), 409, fsm.CodeJobChanged, "is dead now")
+		a.rejectsWith(a.action("q", test.action, "%s%s", running, test.fields), 409, errcode.JobChanged, "is dead now")
 		for _, batch := range []string{"ReturnMessageBatch", "DeleteMessageBatch"} {
 			a.shows(a.action("q", batch, `"Entries":[{"Id":"a",%s}]`, running), `{"Failed":[{"Code":"job_changed"}]}`)
 		}

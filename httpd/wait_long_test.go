@@ -9,7 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 func TestWaits(t *testing.T) {
@@ -46,21 +47,21 @@ func (r *rig) waitsForJobs() {
 	id, _ = r.startJob(r.queue, kept)
 	purged := r.beginWait(`"MessageId":%q`, id)
 	r.must("POST", "/v1/queues/"+r.queue+"/purge", "")
-	r.expectError(purged(), 404, fsm.CodeMessageNotFound)
+	r.expectError(purged(), 404, errcode.MessageNotFound)
 }
 
 func (r *rig) rejectedWaits() {
 	plain, _ := r.startJob(r.queue, "")
 	foreign, _ := r.startJob(r.queue, kept)
-	r.rejectsWith(r.beginWait(`"MessageId":%q`, plain)(), 400, fsm.CodeInvalid, "KeepSeconds")
-	r.rejectsWith(r.beginWait(`"MessageId":"ffff"`)(), 404, fsm.CodeMessageNotFound, "max_finished, a quota")
-	r.expectError(r.beginWait(`"MessageDeduplicationId":"k"`)(), 404, fsm.CodeMessageNotFound)
+	r.rejectsWith(r.beginWait(`"MessageId":%q`, plain)(), 400, errcode.Invalid, "KeepSeconds")
+	r.rejectsWith(r.beginWait(`"MessageId":"ffff"`)(), 404, errcode.MessageNotFound, "max_finished, a quota")
+	r.expectError(r.beginWait(`"MessageDeduplicationId":"k"`)(), 404, errcode.MessageNotFound)
 
 	r.token = r.must("POST", "/v1/auth/api-keys", `{"name":"producer","can":["send *"]}`).text("key")
-	r.rejectsWith(r.beginWait(`"MessageId":%q`, foreign)(), 403, fsm.CodeForbidden, "receive "+r.queue)
+	r.rejectsWith(r.beginWait(`"MessageId":%q`, foreign)(), 403, errcode.Forbidden, "receive "+r.queue)
 	p := r.dialAs(r.token, rand.Text())
 	p.wait(1, 1, foreign)
-	p.expect(1, fsm.CodeForbidden)
+	p.expect(1, errcode.Forbidden)
 	own := r.action(r.queue, "SendMessage", `"MessageBody":"x","MessageDeduplicationId":"k"`+kept).text("MessageId")
 	p.wait(2, 1, own)
 	cancelled := r.beginWait(`"MessageId":%q`, own)
@@ -71,7 +72,7 @@ func (r *rig) rejectedWaits() {
 
 func (r *rig) waitsForSets() {
 	beginWait := func(name string) func() reply { return r.begin(r.t.Context(), "GET", "/v1/sets/"+name+"?wait=20", "") }
-	r.expectError(beginWait("ends")(), 404, fsm.CodeSetNotFound)
+	r.expectError(beginWait("ends")(), 404, errcode.SetNotFound)
 	for _, name := range []string{"ends", "deleted"} {
 		r.must("POST", "/v1/sets", fmt.Sprintf(`{"name":%q,"queue":%q}`, name, r.queue))
 	}
@@ -85,7 +86,7 @@ func (r *rig) waitsForSets() {
 	member, _ := r.startJob(r.queue, kept+`,"Set":"deleted"`)
 	r.fill(1)
 	r.must("DELETE", "/v1/sets/deleted?cancel=true", "")
-	r.expectError(deleted(), 404, fsm.CodeSetNotFound)
+	r.expectError(deleted(), 404, errcode.SetNotFound)
 	r.showsJob(r.beginWait(`"MessageId":%q`, member)(), `"State":"cancelled"`)
 	r.expectMessages(1)
 }
@@ -94,7 +95,7 @@ func (r *rig) resultsOnAStream() {
 	r.must("POST", "/v1/sets", fmt.Sprintf(`{"name":"streamed","queue":%q}`, r.queue))
 	p := r.dial()
 	p.send(`{$T,"SendMessage":[{"Number":1,$Q,"MessageBody":"x","Set":"streamed"%s},{"Number":2,$Q,"MessageBody":"x","Set":"missing"}]}`, kept)
-	p.expect(2, fsm.CodeSetNotFound)
+	p.expect(2, errcode.SetNotFound)
 	id := p.expect(1, "").MessageID
 	p.wait(3, 2, id)
 	p.send(`{"Subscribe":[{"Number":5,$Q,"VisibilityTimeout":600}]}`)
@@ -106,9 +107,9 @@ func (r *rig) resultsOnAStream() {
 	p.send(`{$T,"RenewLease":[{"Number":6,$Q,"ReceiptHandle":%q,"VisibilityTimeout":1,"Progress":"half"}]}`, job.ReceiptHandle) // the lease is longer
 	p.expect(6, "")
 	const finish = `{$T,"DeleteMessage":[{"Number":%d,$Q,"ReceiptHandle":%q,"Result":"%s"%s}]}`
-	largest := strings.Repeat(`\u0001`, fsm.MaxResultBytes)
+	largest := strings.Repeat(`\u0001`, limits.MaxResultBytes)
 	p.send(finish, 7, job.ReceiptHandle, largest+".", "")
-	p.expect(7, fsm.CodeInvalid)
+	p.expect(7, errcode.Invalid)
 	p.send(`{"PeekMessage":[{"Number":8,$Q,"MessageId":%q}]}`, id)
 	if p.expectJob(8, `"State":"leased","Progress":"half"`); len(p.results) > 0 {
 		r.t.Errorf("results before the end of the job: %v", p.results)

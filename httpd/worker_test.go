@@ -10,8 +10,9 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/cluster"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 func (n *fakeNode) ServeWorkers(cluster.WorkerSource) {}
@@ -42,7 +43,7 @@ func (n *fakeNode) Processes(context.Context, []*fsmpb.Right, string, uint32) cl
 func TestListWorkers(t *testing.T) {
 	a := newAPI(t)
 	a.must("POST", "/v1/queues", `{"name":"q"}`)
-	a.expectError(a.do("GET", "/v1/queues/q/workers?limit=1001", ""), 400, fsm.CodeInvalid)
+	a.expectError(a.do("GET", "/v1/queues/q/workers?limit=1001", ""), 400, errcode.Invalid)
 	page := a.must("GET", "/v1/queues/q/workers?limit=1&after=0006", "")
 	want := `{"workers":[{"id":"0007","name":"w","node":"n1","slots":4,"running":1,"since":"2027-01-15T08:00:00Z"}],"missing_nodes":[]}`
 	if page.body != want || !strings.Contains(page.header.Get("Link"), "after=0007") {
@@ -90,7 +91,7 @@ func (r *rig) processes() {
 	subscribe(r.dialAs(key, rand.Text()), 1, r.queue, `"Worker":"a/1"`) // another caller
 	stranger := r.dialAs(key, rand.Text())                              // it has no right on that queue, and would never receive
 	subscribe(stranger, 1, other, `"Worker":"stranger","Credit":0`)
-	stranger.expect(1, fsm.CodeForbidden)
+	stranger.expect(1, errcode.Forbidden)
 	subscribe(r.dial(), 1, other, `"Slots":7`)
 	subscribe(r.dial(), 1, other, `"Slots":8`)
 	expect(" [n1] 0/7 [{processes-2 7 0 false}]", " [n1] 0/8 [{processes-2 8 0 false}]",
@@ -102,7 +103,7 @@ func (r *rig) processes() {
 
 	for i, wrong := range []string{`"Pool":"1"`, `"PoolSlots":1`, `"Pool":"1","PoolSlots":0`, `"PoolSlots":1,"Pool":"` + strings.Repeat("x", 65) + `"`} {
 		subscribe(p, 10+i, r.queue, wrong)
-		p.expect(10+i, fsm.CodeInvalid)
+		p.expect(10+i, errcode.Invalid)
 	}
 }
 
@@ -146,8 +147,8 @@ func (r *rig) drainingWorkers() {
 	moved := r.dial()
 	moved.send(heartbeat, 1, "stranger", "no receipt")
 	moved.expect(1, "")
-	moved.send(heartbeat, 2, strings.Repeat("x", fsm.MaxWorkerBytes+1), job)
-	moved.expect(2, fsm.CodeInvalid)
+	moved.send(heartbeat, 2, strings.Repeat("x", limits.MaxWorkerBytes+1), job)
+	moved.expect(2, errcode.Invalid)
 	r.expectWorkers("")
 	moved.send(heartbeat, 3, "m/1", job)
 	moved.expect(3, "")

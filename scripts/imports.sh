@@ -56,8 +56,24 @@ go list -f '{{$p := .ImportPath}}{{range .Imports}}{{$p}} {{.}}{{"\n"}}{{end}}' 
       hidden["dial"] = hidden["stream"] = "retry"
       hidden["worker"] = "apphook batchcall retry stream"
 
+      # package below fsm -> the others there that it may import, besides fsmpb, store, limits and errcode. None imports fsm itself
+      machine["fsmpb"] = machine["history"] = machine["memory"] = machine["watchdog"] = machine["store/storepb"] = ""
+      machine["limits"] = machine["rights"] = machine["jobid"] = machine["setting"] = machine["internal/codec"] = ""
+      machine["store"] = "memory store/storepb watchdog"
+      machine["errcode"] = "jobid rights"
+      machine["internal/txn"] = "internal/codec"
+      machine["internal/jobstate"] = machine["internal/idempotency"] = "internal/codec internal/txn"
+      machine["internal/queuestate"] = "internal/codec internal/jobstate setting"
+      machine["internal/published"] = "history internal/jobstate internal/queuestate"
+      machine["access"] = "internal/codec internal/txn rights"
+      machine["audit"] = "internal/codec internal/txn jobid rights"
+      machine["internal/schedule"] = "access internal/codec internal/queuestate internal/txn"
+      machine["query"] = "access history internal/codec internal/jobstate internal/published internal/queuestate jobid rights"
+      machine["internal/verify"] = machine["query"] " audit internal/idempotency internal/txn query setting"
+
       # package -> other imports that it must not have
       forbidden["fsm"] = "^(net|net/.*|os|os/.*|math/rand.*|crypto/rand|github.com/gin-gonic/gin)$"
+      for (part in machine) if (part !~ /^(fsmpb|history|memory|store|watchdog)/) forbidden["fsm/" part] = forbidden["fsm"]
       forbidden["fsm/store"] = "^(net|net/.*|os/.*|math/rand.*|crypto/rand|github.com/gin-gonic/gin)$"
       forbidden["cluster"] = "^github.com/hashicorp/raft$" # cluster/replica uses it
       forbidden["client/admin"] = "/client/(app|clienttest|internal/(dial|stream|worker))$" # it sends through internal/apicall
@@ -75,6 +91,14 @@ go list -f '{{$p := .ImportPath}}{{range .Imports}}{{$p}} {{.}}{{"\n"}}{{end}}' 
         to = substr($2, length(module) + 2)
         sub("/.*", "", to)
         if (index(" " allowed[folder] " ", " " to " ") == 0) reject($1 " must not import " $2)
+      }
+      if (from ~ "^fsm/") {
+        part = substr(from, length("fsm/") + 1)
+        if (!(part in machine)) reject(from " has no rule in scripts/imports.sh")
+        else if (index($2, module "/fsm") == 1) {
+          to = substr($2, length(module "/fsm/") + 1)
+          if (to == "" || index(" fsmpb store limits errcode " machine[part] " ", " " to " ") == 0) reject($1 " must not import " $2)
+        }
       }
       if (from ~ "^cmd/fastqueue/") {
         command = substr(from, length("cmd/fastqueue/") + 1)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/cluster/replica"
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
@@ -52,13 +53,13 @@ type Writer struct {
 // Begin returns a backup of the state when it has the log entry at index.
 func (w *Writer) Begin(ctx context.Context, f *fsm.FSM, index uint64) (Stream, error) {
 	if !w.running.TryLock() {
-		return Stream{}, &fsm.Error{Code: CodeRunning, RetryAfter: time.Minute}
+		return Stream{}, &errcode.Error{Code: CodeRunning, RetryAfter: time.Minute}
 	}
 	b, err := w.snapshotAt(ctx, f, index)
 	if err != nil {
 		w.running.Unlock()
 		if f.Store().Damage() != nil {
-			err = &fsm.Error{Code: CodeDamaged, Cause: err}
+			err = &errcode.Error{Code: CodeDamaged, Cause: err}
 		}
 		return Stream{}, err
 	}
@@ -81,7 +82,7 @@ func (w *Writer) snapshotAt(ctx context.Context, f *fsm.FSM, index uint64) (stor
 		select {
 		case <-time.After(catchUpPause):
 		case <-ctx.Done():
-			return store.Backup{}, &fsm.Error{Code: replica.CodeTimeout, Cause: errors.New("this node has not caught up with the leader")}
+			return store.Backup{}, &errcode.Error{Code: replica.CodeTimeout, Cause: errors.New("this node has not caught up with the leader")}
 		}
 	}
 	return f.Backup(w.Version, w.Wall().UnixMilli())

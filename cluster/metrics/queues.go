@@ -8,8 +8,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/fastqueue/fastqueue/cluster/replica"
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/query"
 )
 
 const (
@@ -105,7 +105,7 @@ type queueSum struct {
 func (s *queueSum) add(q *fsmpb.QueueInfo, longPolls int, clusterPaused bool) {
 	s.openBytes += q.GetOpenBytes()
 	s.finishedBytes += q.GetFinishedBytes()
-	s.demand += fsm.Demand(q, clusterPaused)
+	s.demand += query.Demand(q, clusterPaused)
 	s.isStalled = s.isStalled || q.GetStalled()
 	s.blockedBy = cmp.Or(s.blockedBy, q.GetBlockedBy())
 	s.heldBack += q.GetHeldBack()
@@ -225,7 +225,7 @@ func (c *QueueCollector) show(out chan<- prometheus.Metric, queue string, s queu
 }
 
 // age returns the age in seconds of the oldest ready message.
-func (c *QueueCollector) age(v *fsm.View, q *fsmpb.QueueInfo) float64 {
+func (c *QueueCollector) age(v *query.View, q *fsmpb.QueueInfo) float64 {
 	if q.GetReady()+q.GetLeased()+q.GetDelayed()+q.GetDead() == 0 {
 		return 0
 	}
@@ -243,7 +243,7 @@ func secondsSince(ms int64, now time.Time) float64 {
 // chooseQueues passes each matching queue either to show, if it gets its own series, or to sum.
 // The first MaxQueueSeries by name get series. So do as many of the oldest, because otherwise one
 // team's new queues could switch off the alerts of all teams that follow in the alphabet.
-func (c *QueueCollector) chooseQueues(v *fsm.View, show, sum func(*fsmpb.QueueInfo)) {
+func (c *QueueCollector) chooseQueues(v *query.View, show, sum func(*fsmpb.QueueInfo)) {
 	var oldest []*fsmpb.QueueInfo
 	shown := map[string]bool{}
 	passOn := func(queues []*fsmpb.QueueInfo, to func(*fsmpb.QueueInfo)) {

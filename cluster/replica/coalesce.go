@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/fastqueue/fastqueue/cluster/internal/turns"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/memory"
 )
@@ -28,7 +28,7 @@ const (
 type proposal struct {
 	turns.Turn
 	data     []byte
-	done     func(*fsmpb.Result, *fsm.Error)
+	done     func(*fsmpb.Result, *errcode.Error)
 	deadline time.Time // zero: none
 	leases   int64     // messages that a receive can lease. Its time grows with them and not with its bytes
 	patient  bool      // nobody waits for its result
@@ -101,7 +101,7 @@ func (c *coalescer) submit(p proposal) {
 
 // enqueue returns the commands that it rejects. If the queue is full, these can be earlier commands
 // of a caller who has more waiting.
-func (c *coalescer) enqueue(p proposal) (rejected []proposal, err *fsm.Error) {
+func (c *coalescer) enqueue(p proposal) (rejected []proposal, err *errcode.Error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.paused || c.closed {
@@ -121,7 +121,7 @@ func (c *coalescer) enqueue(p proposal) (rejected []proposal, err *fsm.Error) {
 	for _, r := range rejected {
 		c.bytes -= len(r.data) + commandOverhead
 		c.pending--
-		c.patient, err = 0, &fsm.Error{Code: CodeOverloaded}
+		c.patient, err = 0, &errcode.Error{Code: CodeOverloaded}
 	}
 	if c.mayPropose() {
 		c.turn.Signal()
@@ -155,7 +155,7 @@ func (c *coalescer) run() {
 			return
 		}
 		if len(expired) > 0 {
-			c.fail(expired, &fsm.Error{Code: CodeExpired})
+			c.fail(expired, &errcode.Error{Code: CodeExpired})
 			c.finish(len(expired))
 		}
 		if len(batch) > 0 {
@@ -252,7 +252,7 @@ func (c *coalescer) propose(batch []proposal) {
 	}()
 }
 
-func respondAll(batch []proposal, results []*fsmpb.Result, err *fsm.Error) {
+func respondAll(batch []proposal, results []*fsmpb.Result, err *errcode.Error) {
 	if err == nil && len(results) != len(batch) {
 		err = OutcomeUnknown("the entry has no result on this node")
 	}
@@ -267,7 +267,7 @@ func respondAll(batch []proposal, results []*fsmpb.Result, err *fsm.Error) {
 }
 
 // fail responds to commands that were not applied or whose outcome is unknown.
-func (c *coalescer) fail(batch []proposal, err *fsm.Error) {
+func (c *coalescer) fail(batch []proposal, err *errcode.Error) {
 	c.m.proposalsFailed.Add(float64(len(batch)))
 	respondAll(batch, nil, err)
 }

@@ -5,12 +5,12 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
 func TestOverlappingEntriesDoNotShrink(t *testing.T) {
-	send := proposal{data: []byte("send"), done: func(*fsmpb.Result, *fsm.Error) {}}
+	send := proposal{data: []byte("send"), done: func(*fsmpb.Result, *errcode.Error) {}}
 	ack, receive := send, send
 	ack.patient, receive.leases = true, 1
 	for name, c := range map[string]struct {

@@ -16,7 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/memory"
 )
@@ -68,7 +68,7 @@ type outcomes struct {
 func (o *outcomes) submit(c *coalescer, data string) { o.submitUntil(c, data, time.Time{}) }
 
 func (o *outcomes) submitUntil(c *coalescer, data string, deadline time.Time) {
-	c.submit(proposal{data: []byte(data), deadline: deadline, done: func(result *fsmpb.Result, err *fsm.Error) {
+	c.submit(proposal{data: []byte(data), deadline: deadline, done: func(result *fsmpb.Result, err *errcode.Error) {
 		o.mu.Lock()
 		defer o.mu.Unlock()
 		switch {
@@ -148,7 +148,7 @@ func TestEntriesLimitTheMessagesOfReceives(t *testing.T) {
 		c, _ := newTestCoalescer(l)
 		release := c.hold()
 		for range 20 {
-			c.submit(proposal{data: []byte("receive"), leases: 1_000, done: func(*fsmpb.Result, *fsm.Error) {}})
+			c.submit(proposal{data: []byte("receive"), leases: 1_000, done: func(*fsmpb.Result, *errcode.Error) {}})
 		}
 		release()
 		synctest.Wait()
@@ -187,8 +187,8 @@ func TestFinishedCommandsAreReleased(t *testing.T) {
 func TestReturnedResultsAreReleased(t *testing.T) {
 	results := []*fsmpb.Result{{}, {}}
 	respondAll([]proposal{
-		{done: func(*fsmpb.Result, *fsm.Error) {}},
-		{done: func(*fsmpb.Result, *fsm.Error) {
+		{done: func(*fsmpb.Result, *errcode.Error) {}},
+		{done: func(*fsmpb.Result, *errcode.Error) {
 			if results[0] != nil {
 				t.Error("the first result is kept until the second command is answered")
 			}
@@ -292,7 +292,7 @@ func TestWaitingCommandsAreBoundedByBytes(t *testing.T) {
 		big := make([]byte, 1<<20)
 		refused := 0
 		for range 80 {
-			c.submit(proposal{data: big, done: func(_ *fsmpb.Result, err *fsm.Error) {
+			c.submit(proposal{data: big, done: func(_ *fsmpb.Result, err *errcode.Error) {
 				if err != nil && err.Code == CodeOverloaded && !err.Unknown {
 					refused++
 				}
@@ -326,7 +326,7 @@ func TestWaitingCommandsFollowTheMemoryLimit(t *testing.T) {
 			c.memory = memory.Least
 			c.hold()
 			for range 10 {
-				c.submit(proposal{data: make([]byte, tc.commandMiB<<20), done: func(*fsmpb.Result, *fsm.Error) {}})
+				c.submit(proposal{data: make([]byte, tc.commandMiB<<20), done: func(*fsmpb.Result, *errcode.Error) {}})
 			}
 			if got := c.pendingCommands(); got != tc.fit {
 				t.Errorf("%d commands of %d MiB wait within 6.7 MiB, want %d", got, tc.commandMiB, tc.fit)
@@ -415,7 +415,7 @@ func BenchmarkCoalescing(b *testing.B) {
 	b.RunParallel(func(p *testing.PB) {
 		done := make(chan struct{}, 1)
 		for p.Next() {
-			c.submit(proposal{data: data, done: func(*fsmpb.Result, *fsm.Error) { done <- struct{}{} }})
+			c.submit(proposal{data: data, done: func(*fsmpb.Result, *errcode.Error) { done <- struct{}{} }})
 			<-done
 		}
 	})

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 
 	"github.com/fastqueue/fastqueue/cluster/internal/turns"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -33,7 +33,7 @@ func withSharedLog(t *testing.T, test func(*testing.T, *sharedLog)) {
 
 func (s *sharedLog) submit(class turns.Class, p proposal) {
 	p.Class = class
-	p.done = func(_ *fsmpb.Result, err *fsm.Error) {
+	p.done = func(_ *fsmpb.Result, err *errcode.Error) {
 		if err != nil && err.Code == CodeOverloaded && !err.Unknown {
 			s.rejected[class]++
 		}

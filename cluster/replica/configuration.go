@@ -6,7 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 )
 
 // configurationTimeout applies to one change of the Raft configuration.
@@ -90,7 +90,7 @@ func (c *Configuration) Find(id string) (m Member, ok bool) {
 }
 
 // change waits for a change and updates the index, so that another change can follow.
-func (c *Configuration) change(made raft.IndexFuture) *fsm.Error {
+func (c *Configuration) change(made raft.IndexFuture) *errcode.Error {
 	if err := c.l.wait(made); err != nil {
 		return translate(err)
 	}
@@ -99,16 +99,16 @@ func (c *Configuration) change(made raft.IndexFuture) *fsm.Error {
 }
 
 // Remove removes a member.
-func (c *Configuration) Remove(id string) *fsm.Error {
+func (c *Configuration) Remove(id string) *errcode.Error {
 	return c.change(c.l.r.raft.RemoveServer(raft.ServerID(id), c.index, configurationTimeout))
 }
 
 // AddNonvoter adds a member without a vote.
-func (c *Configuration) AddNonvoter(id string) *fsm.Error {
+func (c *Configuration) AddNonvoter(id string) *errcode.Error {
 	return c.change(c.l.r.raft.AddNonvoter(raft.ServerID(id), raft.ServerAddress(id), c.index, configurationTimeout))
 }
 
 // AddVoter gives a member a vote.
-func (c *Configuration) AddVoter(id string) *fsm.Error {
+func (c *Configuration) AddVoter(id string) *errcode.Error {
 	return c.change(c.l.r.raft.AddVoter(raft.ServerID(id), raft.ServerAddress(id), c.index, configurationTimeout))
 }

@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 )
 
 // Codes of the errors of a replica.
@@ -21,17 +21,17 @@ const (
 	CodeNotLeader       = "not_leader" // between members only
 )
 
-func NotLeader(why string) *fsm.Error {
-	return &fsm.Error{Code: CodeNotLeader, Cause: errors.New(why)}
+func NotLeader(why string) *errcode.Error {
+	return &errcode.Error{Code: CodeNotLeader, Cause: errors.New(why)}
 }
 
-func OutcomeUnknown(why string) *fsm.Error {
-	return &fsm.Error{Code: CodeOutcomeUnknown, Unknown: true, Cause: errors.New(why)}
+func OutcomeUnknown(why string) *errcode.Error {
+	return &errcode.Error{Code: CodeOutcomeUnknown, Unknown: true, Cause: errors.New(why)}
 }
 
 // translate maps the errors of Raft. Only the listed errors prove that a command was not proposed.
 // Raft returns the others for committed entries too.
-func translate(err error) *fsm.Error {
+func translate(err error) *errcode.Error {
 	switch {
 	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrEnqueueTimeout), errors.Is(err, raft.ErrLeadershipTransferInProgress):
 		return NotLeader(err.Error())

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -132,14 +133,14 @@ func (l *Leadership) Term() uint64 { return l.term }
 
 // Propose applies an encoded command. It calls done exactly once, and done must not block. Commands
 // that miss their deadline are not proposed. The zero time means no deadline.
-func (l *Leadership) Propose(command []byte, deadline time.Time, done func(*fsmpb.Result, *fsm.Error)) {
+func (l *Leadership) Propose(command []byte, deadline time.Time, done func(*fsmpb.Result, *errcode.Error)) {
 	arrivals := fsm.Arrivals(command)
 	maps.DeleteFunc(arrivals, func(queue string, _ int64) bool { return !l.r.fsm.DeliversAtOnce(queue) })
 	l.submit(proposal{data: command, deadline: deadline, done: done, arrivals: arrivals})
 }
 
 // ProposePatiently is Propose for a command without sends that nobody waits for. It joins the entry of another command if one comes soon.
-func (l *Leadership) ProposePatiently(command []byte, deadline time.Time, done func(*fsmpb.Result, *fsm.Error)) {
+func (l *Leadership) ProposePatiently(command []byte, deadline time.Time, done func(*fsmpb.Result, *errcode.Error)) {
 	l.submit(proposal{data: command, deadline: deadline, done: done, patient: true})
 }
 
@@ -234,8 +235,8 @@ func (l *Leadership) tickWhenDue() {
 		}
 		wait := time.Duration(min(l.r.fsm.NextDue()-l.clock.stamp(), time.Hour.Milliseconds())) * time.Millisecond
 		if wait <= 0 {
-			applied := make(chan *fsm.Error, 1)
-			l.submit(proposal{data: tick, done: func(_ *fsmpb.Result, err *fsm.Error) { applied <- err }})
+			applied := make(chan *errcode.Error, 1)
+			l.submit(proposal{data: tick, done: func(_ *fsmpb.Result, err *errcode.Error) { applied <- err }})
 			wait = time.Millisecond
 			if err := <-applied; err != nil {
 				wait = retryPause
@@ -255,19 +256,19 @@ func encodeCommand(c *fsmpb.Command) []byte {
 }
 
 // Record applies a command of the cluster itself. It returns when the term ends.
-func (l *Leadership) Record(c *fsmpb.Command) *fsm.Error {
+func (l *Leadership) Record(c *fsmpb.Command) *errcode.Error {
 	_, err := l.apply(c)
 	return err
 }
 
 // apply is Record for commands with a result.
-func (l *Leadership) apply(c *fsmpb.Command) (*fsmpb.Result, *fsm.Error) {
+func (l *Leadership) apply(c *fsmpb.Command) (*fsmpb.Result, *errcode.Error) {
 	type outcome struct {
 		result *fsmpb.Result
-		err    *fsm.Error
+		err    *errcode.Error
 	}
 	done := make(chan outcome, 1)
-	l.submit(proposal{data: encodeCommand(c), done: func(r *fsmpb.Result, err *fsm.Error) { done <- outcome{r, err} }})
+	l.submit(proposal{data: encodeCommand(c), done: func(r *fsmpb.Result, err *errcode.Error) { done <- outcome{r, err} }})
 	select {
 	case o := <-done:
 		return o.result, o.err

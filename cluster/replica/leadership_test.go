@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -21,7 +22,7 @@ func TestIdleLeaderProposesNothing(t *testing.T) {
 		r := l.r
 		apply := func(c *fsmpb.Command) *fsmpb.Result {
 			done := make(chan *fsmpb.Result, 1)
-			l.writes.submit(proposal{data: encodeCommand(c), done: func(result *fsmpb.Result, err *fsm.Error) {
+			l.writes.submit(proposal{data: encodeCommand(c), done: func(result *fsmpb.Result, err *errcode.Error) {
 				if err != nil {
 					t.Error(err)
 				}
@@ -142,8 +143,8 @@ func TestLeadershipEndsWithoutResponseFromRaft(t *testing.T) {
 	}
 }
 
-// notNil returns a nil error for a nil *fsm.Error.
-func notNil(err *fsm.Error) error {
+// notNil returns a nil error for a nil *errcode.Error.
+func notNil(err *errcode.Error) error {
 	if err == nil {
 		return nil
 	}

@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 func TestDetailsOfAQueueDoNotDependOnOtherQueues(t *testing.T) {
@@ -40,12 +42,12 @@ func TestDetailsOfAQueueDoNotDependOnOtherQueues(t *testing.T) {
 }
 
 func TestWaitsAreLimited(t *testing.T) {
-	all := &waits{bySubject: map[fsm.Subject][]*Wait{}, count: fsm.MaxWaits - 1}
+	all := &waits{bySubject: map[fsm.Subject][]*Wait{}, count: limits.MaxWaits - 1}
 	last, another := &Wait{Query: &fsmpb.Query{WaitMs: 20_000}}, &Wait{Query: &fsmpb.Query{WaitMs: 20_000}}
 	if held, err := all.add(last, func() {}); !held {
 		t.Fatalf("below the limit: %v", err)
 	}
-	if held, err := all.add(another, func() {}); held || err == nil || err.Code != fsm.CodeTooManyWaits || err.Limit != fsm.MaxWaits {
+	if held, err := all.add(another, func() {}); held || err == nil || err.Code != errcode.TooManyWaits || err.Limit != limits.MaxWaits {
 		t.Errorf("at the limit: %v, %+v", held, err)
 	}
 	all.remove(last)

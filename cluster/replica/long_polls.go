@@ -6,8 +6,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // Receive is a receive request on the leader. It may wait for messages as a long poll.
@@ -16,10 +17,10 @@ type Receive struct {
 	Max       int64  // maximum number of messages
 	Command   []byte // encoded
 	Principal *fsmpb.Principal
-	Certain   bool                            // always propose it: it has deletes, or an earlier attempt may have been applied
-	Until     time.Time                       // end of the long poll
-	Deadline  time.Time                       // zero: none
-	Respond   func(*fsmpb.Result, *fsm.Error) // called once
+	Certain   bool                                // always propose it: it has deletes, or an earlier attempt may have been applied
+	Until     time.Time                           // end of the long poll
+	Deadline  time.Time                           // zero: none
+	Respond   func(*fsmpb.Result, *errcode.Error) // called once
 
 	taking  int64       // expected number of messages while it is proposed
 	early   bool        // it was proposed for messages that were not stored yet
@@ -54,7 +55,7 @@ type pollQueue struct {
 }
 
 func newLongPolls(ready func(string) int64, propose func(*Receive)) *longPolls {
-	return &longPolls{ready: ready, propose: propose, limit: fsm.MaxLongPolls, queues: map[string]*pollQueue{}}
+	return &longPolls{ready: ready, propose: propose, limit: limits.MaxLongPolls, queues: map[string]*pollQueue{}}
 }
 
 func (w *longPolls) queue(name string) *pollQueue {
@@ -140,7 +141,7 @@ func (w *longPolls) force(x *Receive) {
 }
 
 // park makes the receive a long poll. If no message becomes ready in time, it calls expire.
-func (w *longPolls) park(x *Receive, expire func(*Receive)) *fsm.Error {
+func (w *longPolls) park(x *Receive, expire func(*Receive)) *errcode.Error {
 	w.mu.Lock()
 	if w.closed {
 		w.mu.Unlock()
@@ -153,7 +154,7 @@ func (w *longPolls) park(x *Receive, expire func(*Receive)) *fsm.Error {
 	if w.parked >= w.limit {
 		parked := w.parked
 		w.mu.Unlock()
-		return &fsm.Error{Code: fsm.CodeTooManyLongPolls, Count: uint64(parked), Limit: uint64(w.limit)}
+		return &errcode.Error{Code: errcode.TooManyLongPolls, Count: uint64(parked), Limit: uint64(w.limit)}
 	}
 	if x.age == 0 {
 		w.ages++

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -37,7 +37,7 @@ func (f *fakeQueue) count() int {
 }
 
 func newWaiter(max int64, wait time.Duration) *Receive {
-	return &Receive{Queue: "q", Max: max, Until: time.Now().Add(wait), Respond: func(*fsmpb.Result, *fsm.Error) {}}
+	return &Receive{Queue: "q", Max: max, Until: time.Now().Add(wait), Respond: func(*fsmpb.Result, *errcode.Error) {}}
 }
 
 func TestMessageWakesOneLongPoll(t *testing.T) {
@@ -140,7 +140,7 @@ func TestLeadershipLossEndsLongPolls(t *testing.T) {
 		answers := 0
 		for range 3 {
 			x := newWaiter(1, time.Minute)
-			x.Respond = func(_ *fsmpb.Result, err *fsm.Error) {
+			x.Respond = func(_ *fsmpb.Result, err *errcode.Error) {
 				answers++
 				if err.Code != CodeNotLeader || err.Unknown {
 					t.Errorf("answered %v", err)
@@ -205,7 +205,7 @@ func TestLongPollsHaveALimit(t *testing.T) {
 	if err := w.park(first, expired); err != nil {
 		t.Fatal(err)
 	}
-	if err := w.park(second, expired); err == nil || err.Code != fsm.CodeTooManyLongPolls || err.Unknown || err.Limit != 1 {
+	if err := w.park(second, expired); err == nil || err.Code != errcode.TooManyLongPolls || err.Unknown || err.Limit != 1 {
 		t.Errorf("one long poll too many: %+v", err)
 	}
 	if !w.remove(first) {
@@ -267,7 +267,7 @@ func TestLongPollFollowsSendsUnlessTheirMessagesDidNotCome(t *testing.T) {
 			l.park(follower)
 			defer l.polls.close()
 			send := func() proposal {
-				return proposal{arrivals: map[string]int64{"q": 1}, done: func(*fsmpb.Result, *fsm.Error) {}}
+				return proposal{arrivals: map[string]int64{"q": 1}, done: func(*fsmpb.Result, *errcode.Error) {}}
 			}
 			entry := l.addReceives([]proposal{send(), l.proposalOf(earlier)})
 			if len(entry) != 3 {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 )
 
 // transferStuck is how long Raft may reject writes because of a leadership transfer before the
@@ -22,14 +22,14 @@ const transferStuck = 2 * time.Second
 // first waits for all commands in flight, so that no outcome becomes unknown, and rejects new ones.
 // If it fails, this node still leads. The error is unknown if Raft has begun the transfer, because
 // Raft cannot cancel it.
-func (l *Leadership) TransferTo(ctx context.Context, target, name string) *fsm.Error {
+func (l *Leadership) TransferTo(ctx context.Context, target, name string) *errcode.Error {
 	l.handover.Lock() // a concurrent transfer continues here after the term has ended
 	defer l.handover.Unlock()
 	if l.ctx.Err() != nil {
 		return NotLeader("this node does not lead any more")
 	}
 	if ctx.Err() != nil { // waiting for the lock took too long
-		return &fsm.Error{Code: CodeNotTransferred, Names: []string{name}, Cause: ctx.Err()}
+		return &errcode.Error{Code: CodeNotTransferred, Names: []string{name}, Cause: ctx.Err()}
 	}
 	l.r.log.Info("transferring leadership", "to", target)
 	l.writes.pause()
@@ -57,9 +57,9 @@ func (l *Leadership) TransferTo(ctx context.Context, target, name string) *fsm.E
 	// Raft may still reject writes because of this transfer. watchTransfer must see these errors.
 	l.writes.resume()
 	if unknown {
-		return &fsm.Error{Code: CodeTransferUnknown, Unknown: true, Names: []string{name}, Cause: err}
+		return &errcode.Error{Code: CodeTransferUnknown, Unknown: true, Names: []string{name}, Cause: err}
 	}
-	return &fsm.Error{Code: CodeNotTransferred, Names: []string{name}, Cause: err}
+	return &errcode.Error{Code: CodeNotTransferred, Names: []string{name}, Cause: err}
 }
 
 func (r *Replica) waitForOtherLeader(ctx context.Context) {

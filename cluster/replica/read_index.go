@@ -8,8 +8,9 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/fastqueue/fastqueue/cluster/clusterpb"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/query"
 )
 
 // readIndex confirms leadership with a quorum before linearizable reads (Raft thesis, section 6.4).
@@ -17,17 +18,17 @@ import (
 // the check began. Reads that arrive during a check share the next one. raft.VerifyLeader also
 // accepts responses from before the call.
 type readIndex struct {
-	confirm func(context.Context) *fsm.Error // one quorum check
+	confirm func(context.Context) *errcode.Error // one quorum check
 
 	mu      sync.Mutex
-	waiting []func(*fsm.Error)
+	waiting []func(*errcode.Error)
 	running bool
 }
 
 const readIndexTimeout = time.Second
 
 // join calls done in another goroutine, after a check that begins after this call.
-func (r *readIndex) join(done func(*fsm.Error)) {
+func (r *readIndex) join(done func(*errcode.Error)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.waiting = append(r.waiting, done)
@@ -58,15 +59,15 @@ func (r *readIndex) run() {
 }
 
 // Read responds to a query after a quorum check.
-func (l *Leadership) Read(q *fsmpb.Query, respond func(*fsmpb.QueryResult, *fsm.Error)) {
-	l.reads.join(func(err *fsm.Error) {
+func (l *Leadership) Read(q *fsmpb.Query, respond func(*fsmpb.QueryResult, *errcode.Error)) {
+	l.reads.join(func(err *errcode.Error) {
 		if err != nil {
 			respond(nil, err)
 			return
 		}
 		// These can take longer, and other reads share the quorum check. A key can have had many jobs, and the
 		// details of a queue and the explanation of a wait can examine thousands.
-		if peek := q.GetPeekMessages(); fsm.ReadsMuch(q) || peek.GetKey() != "" || peek.GetExplain() || q.GetGetQueue() != nil {
+		if peek := q.GetPeekMessages(); query.ReadsMuch(q) || peek.GetKey() != "" || peek.GetExplain() || q.GetGetQueue() != nil {
 			go l.query(q, respond)
 			return
 		}
@@ -74,7 +75,7 @@ func (l *Leadership) Read(q *fsmpb.Query, respond func(*fsmpb.QueryResult, *fsm.
 	})
 }
 
-func (l *Leadership) query(q *fsmpb.Query, respond func(*fsmpb.QueryResult, *fsm.Error)) {
+func (l *Leadership) query(q *fsmpb.Query, respond func(*fsmpb.QueryResult, *errcode.Error)) {
 	result := l.r.fsm.Query(q)
 	if l.ctx.Err() != nil { // the state may have been closed during the query
 		respond(nil, NotLeader("the leader changed"))
@@ -109,14 +110,14 @@ func detailedQueues(q *fsmpb.Query, result *fsmpb.QueryResult) []*fsmpb.QueueInf
 }
 
 // confirmQuorum checks that a quorum has no newer term.
-func (l *Leadership) confirmQuorum(ctx context.Context) *fsm.Error {
+func (l *Leadership) confirmQuorum(ctx context.Context) *errcode.Error {
 	_, _, err := l.askVoters(ctx, 0)
 	return err
 }
 
 // askVoters asks all voters for their terms and clocks, and returns the clocks of at least a quorum
 // without a newer term. It waits up to extra for the other voters.
-func (l *Leadership) askVoters(ctx context.Context, extra time.Duration) (clocks []int64, complete bool, failure *fsm.Error) {
+func (l *Leadership) askVoters(ctx context.Context, extra time.Duration) (clocks []int64, complete bool, failure *errcode.Error) {
 	voters := l.r.Voters()
 	answers := make(chan *clockReading, len(voters))
 	var heard []clockReading

@@ -3,7 +3,7 @@ package replica
 import (
 	"time"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -50,7 +50,7 @@ func (l *Leadership) mustPropose() bool { return l.r.fsm.NextDue() <= l.clock.st
 // respondEmpty responds without messages, after it has checked that no message was ready at some
 // time during the request.
 func (l *Leadership) respondEmpty(x *Receive) {
-	l.reads.join(func(err *fsm.Error) {
+	l.reads.join(func(err *errcode.Error) {
 		if err != nil {
 			x.Respond(nil, err)
 			return
@@ -80,7 +80,7 @@ func (l *Leadership) proposeReceive(x *Receive) { l.submit(l.proposalOf(x)) }
 
 // proposalOf returns the command of a receive. If it gets no message, it becomes a long poll again.
 func (l *Leadership) proposalOf(x *Receive) proposal {
-	return proposal{data: x.Command, deadline: x.Deadline, leases: x.taking, done: func(result *fsmpb.Result, err *fsm.Error) {
+	return proposal{data: x.Command, deadline: x.Deadline, leases: x.taking, done: func(result *fsmpb.Result, err *errcode.Error) {
 		defer l.polls.finished(x.Queue, x.taking, err == nil) // after it has its old place again
 		messages := len(result.GetReceive().GetDeliveries())
 		l.polls.noteResult(x, int64(messages))
@@ -112,7 +112,7 @@ func (l *Leadership) addReceives(batch []proposal) []proposal {
 		return batch
 	}
 	done := batch[first].done
-	batch[first].done = func(result *fsmpb.Result, err *fsm.Error) {
+	batch[first].done = func(result *fsmpb.Result, err *errcode.Error) {
 		l.polls.arrived(arrivals)
 		done(result, err)
 	}

@@ -8,8 +8,9 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/cluster/cron"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/query"
 )
 
 // maxFirings is the number of schedules whose messages the leader proposes at once.
@@ -67,15 +68,15 @@ func (l *Leadership) disksFull() bool { return l.r.config.DisksFull != nil && l.
 
 // fire proposes one message for each schedule that is due, also if several of its planned times have passed. It returns the last
 // error.
-func (l *Leadership) fire(now int64, plans *cron.Cache) (last *fsm.Error) {
+func (l *Leadership) fire(now int64, plans *cron.Cache) (last *errcode.Error) {
 	due := l.inTurns(l.r.fsm.PlannedUntil(now))
 	due = due[:min(len(due), maxFirings)]
-	done := make(chan *fsm.Error, len(due))
+	done := make(chan *errcode.Error, len(due))
 	for _, s := range due {
 		c := l.firingOf(s, now, plans)
 		l.submit(proposal{
 			data: encodeCommand(&fsmpb.Command{Op: &fsmpb.Command_FireSchedule{FireSchedule: c}}),
-			done: func(r *fsmpb.Result, err *fsm.Error) {
+			done: func(r *fsmpb.Result, err *errcode.Error) {
 				if err == nil && r.Error != nil {
 					l.r.log.Warn("a schedule could not send its message", "schedule", s.Name, "queue", s.Queue, "error", r.Error.Code)
 				}
@@ -102,7 +103,7 @@ func (l *Leadership) fire(now int64, plans *cron.Cache) (last *fsm.Error) {
 // are shuffled, because the state does not say for how long a schedule has been skipped. With 200
 // schedules and room for 100, each one runs every second time. All other schedules keep their order.
 func (l *Leadership) inTurns(due []*fsmpb.Schedule) []*fsmpb.Schedule {
-	wasSkipped := func(s *fsmpb.Schedule) bool { return strings.HasPrefix(s.Error, fsm.CodeQueueFull) }
+	wasSkipped := func(s *fsmpb.Schedule) bool { return strings.HasPrefix(s.Error, errcode.QueueFull) }
 	wasFull := map[string]bool{}
 	for _, s := range due {
 		if wasSkipped(s) {
@@ -137,7 +138,7 @@ func (l *Leadership) inTurns(due []*fsmpb.Schedule) []*fsmpb.Schedule {
 // The turns still decide which schedules get the room that max_length leaves. With the turns c, a, b
 // and room for two, the order is a, c, b, so the queue gets a and c. The room under a quota or in the
 // subscribers of a topic is unknown, so only whole groups take turns there.
-func keepFIFOOrder(view *fsm.View, turns []*fsmpb.Schedule) {
+func keepFIFOOrder(view *query.View, turns []*fsmpb.Schedule) {
 	type part struct {
 		queue, group string
 		fits         bool

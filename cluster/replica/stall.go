@@ -3,7 +3,7 @@ package replica
 import (
 	"time"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -43,7 +43,7 @@ func (r *Replica) watchWrites() {
 		if l != nil && l.Pending() == 0 && writes.still > writeStallTimeout/2 {
 			// The clients have given up, so only another entry can show whether writes work again.
 			tick := encodeCommand(&fsmpb.Command{Op: &fsmpb.Command_Tick{Tick: &fsmpb.Tick{}}})
-			l.Propose(tick, time.Time{}, func(*fsmpb.Result, *fsm.Error) {})
+			l.Propose(tick, time.Time{}, func(*fsmpb.Result, *errcode.Error) {})
 		}
 		term := r.Term()
 		if resignation.stalled(r.Leads() && r.transport.resignedTerm.Load() == term, term) {

@@ -5,14 +5,16 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // Wait is a query that the leader holds until its job or set has ended (see fsm/wait.go). Followers could not do that in time, because
 // they learn of a commit only with the next entry.
 type Wait struct {
 	Query   *fsmpb.Query
-	Respond func(*fsmpb.QueryResult, *fsm.Error) // is called once, and must not block
+	Respond func(*fsmpb.QueryResult, *errcode.Error) // is called once, and must not block
 
 	// The mutex of waits guards these fields.
 	timer   *time.Timer // nil: it is not held
@@ -33,7 +35,7 @@ type waits struct {
 
 // Wait responds to a query when its wait is over. It begins to wait before it looks at the state, so it misses no change.
 func (l *Leadership) Wait(w *Wait) {
-	l.reads.join(func(err *fsm.Error) {
+	l.reads.join(func(err *errcode.Error) {
 		held := false
 		if err == nil {
 			held, err = l.waits.add(w, func() { l.EndWait(w) })
@@ -86,7 +88,7 @@ func (l *Leadership) lookWhenWoken() {
 }
 
 // add holds a query, and calls end after its time. It returns false if the wait is over already.
-func (all *waits) add(w *Wait, end func()) (bool, *fsm.Error) {
+func (all *waits) add(w *Wait, end func()) (bool, *errcode.Error) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	switch {
@@ -94,14 +96,14 @@ func (all *waits) add(w *Wait, end func()) (bool, *fsm.Error) {
 		return false, NotLeader("the leader changed")
 	case w.isOver:
 		return false, nil
-	case all.count >= fsm.MaxWaits:
-		return false, &fsm.Error{Code: fsm.CodeTooManyWaits, Count: uint64(all.count), Limit: fsm.MaxWaits}
+	case all.count >= limits.MaxWaits:
+		return false, &errcode.Error{Code: errcode.TooManyWaits, Count: uint64(all.count), Limit: limits.MaxWaits}
 	}
 	subject := fsm.SubjectOf(w.Query)
 	w.place = len(all.bySubject[subject])
 	all.bySubject[subject] = append(all.bySubject[subject], w)
 	all.count++
-	w.timer = time.AfterFunc(time.Duration(min(w.Query.WaitMs, fsm.MaxWait.Milliseconds()))*time.Millisecond, end)
+	w.timer = time.AfterFunc(time.Duration(min(w.Query.WaitMs, limits.MaxWait.Milliseconds()))*time.Millisecond, end)
 	return true, nil
 }
 

@@ -6,14 +6,14 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/manifest"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/setting"
 	"github.com/fastqueue/fastqueue/systemtest/fixture"
 )
 
 // TestReferenceSchema compares the JSON schema for editors with the code. -rewrite writes it.
 func TestReferenceSchema(t *testing.T) {
 	helps := map[string]string{"paused": "true pauses the queue. Only an operator resumes it."}
-	for _, s := range fsm.QueueSettings {
+	for _, s := range setting.All {
 		if f := command(t, "queue create").Flag(strings.ReplaceAll(s.Name, "_", "-")); f != nil {
 			helps[s.Name] = strings.ToUpper(f.Usage[:1]) + strings.ReplaceAll(f.Usage[1:], "--", "") + "."
 		}

@@ -10,8 +10,8 @@ import (
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/queue"
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/setting"
 )
 
 // settingValues are settings of a queue by their names in the API.
@@ -25,7 +25,7 @@ func allSettings(update bool) settingValues {
 		"dead_letter_queue": "dead-" + text, "tags": map[string]string{"team": text}, "sqs_attributes": map[string]string{"Policy": text},
 		"topics": []string{"topic-" + text}, "labels": []string{"group", "order-" + text},
 	}
-	for i, s := range fsm.QueueSettings {
+	for i, s := range setting.All {
 		n := min(s.Min+100+2*int64(i), s.Max-1)
 		switch {
 		case s.Fixed && update, s.Name == "topic", s.Name == "limiter": // these cannot have the others; see TestTopics and TestLimiters

@@ -17,7 +17,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
 	"github.com/fastqueue/fastqueue/systemtest/fixture"
 )
 
@@ -178,7 +178,7 @@ func TestSlowLinesAreSentAtOnce(t *testing.T) {
 func TestWrongCommandLines(t *testing.T) {
 	fixture.WithoutCredentials(t)
 	t.Setenv("FASTQUEUE_TOKEN", "t")
-	handle := strings.Repeat("h", fsm.ReceiptHandleBytes)
+	handle := strings.Repeat("h", jobid.ReceiptHandleBytes)
 	tests := []struct {
 		line string
 		says string

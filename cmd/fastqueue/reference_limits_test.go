@@ -13,7 +13,8 @@ import (
 	"golang.org/x/text/message"
 	"golang.org/x/text/number"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/limits"
+	"github.com/fastqueue/fastqueue/fsm/setting"
 	"github.com/fastqueue/fastqueue/systemtest/fixture"
 )
 
@@ -170,21 +171,21 @@ func TestReferenceLimitsHaveRealErrors(t *testing.T) {
 func limitValues(t *testing.T) (values map[string]int64, public []string) {
 	t.Helper()
 	values = map[string]int64{}
-	for _, s := range fsm.QueueSettings {
+	for _, s := range setting.All {
 		values[s.Name+".Default"], values[s.Name+".Max"] = s.Default, s.Max
 	}
-	for _, limits := range []fixture.Constants{fixture.ConstantsOf(t, "fsm/limits/limits.go"), fixture.HTTPLimits(t)} {
-		for name := range limits {
-			if values[name] = limits.Number(t, name); token.IsExported(name) {
+	for _, bounds := range []fixture.Constants{fixture.ConstantsOf(t, "fsm/limits/limits.go"), fixture.HTTPLimits(t)} {
+		for name := range bounds {
+			if values[name] = bounds.Number(t, name); token.IsExported(name) {
 				public = append(public, name)
 			}
 		}
 	}
 	values["delete_when_idle.Max"] *= figureUnits["s"]
-	values["deadLetterStepsBytes"] = values["MaxStepsBytes"] * 5 / 4 // see fsm.MaxDeadLetterSteps
+	values["deadLetterStepsBytes"] = values["MaxStepsBytes"] * 5 / 4 // see limits.MaxDeadLetterSteps
 	values["MaxAPIKeyDays"] *= figureUnits["days"]
 	values["MaxJoinKeySeconds"] *= figureUnits["s"]
-	values["MaxQuotas"] = fsm.MaxQuotas
+	values["MaxQuotas"] = limits.MaxQuotas
 	for path, names := range map[string]string{
 		"httpd/internal/api/cluster/backup.go":   "downloadChunk",
 		"httpd/internal/wire/body.go":            "MaxBodyBytes MaxSmallBodyBytes MaxPublicBodyBytes MaxBodyFields",

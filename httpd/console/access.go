@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/rights"
 )
 
 // expiresSoon is how early the page warns about an API key.
@@ -37,10 +37,10 @@ func access(p *page) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	verb, queue := cmp.Or(p.Query.Get("right"), "manage"), cmp.Or(p.Query.Get("on"), fsm.AnyQueue)
+	verb, queue := cmp.Or(p.Query.Get("right"), "manage"), cmp.Or(p.Query.Get("on"), rights.AnyQueue)
 	var ableUsers, ableKeys, expiring []string
 	for _, u := range users {
-		if fsm.Allows(u.Can, verbOf(verb), queue) {
+		if rights.Allows(u.Can, verbOf(verb), queue) {
 			ableUsers = append(ableUsers, u.Name)
 		}
 	}
@@ -48,7 +48,7 @@ func access(p *page) (any, error) {
 		if k.ExpiresMs != 0 && p.Until(k.ExpiresMs) <= 0 {
 			continue
 		}
-		if fsm.Allows(k.Can, verbOf(verb), queue) {
+		if rights.Allows(k.Can, verbOf(verb), queue) {
 			ableKeys = append(ableKeys, k.Name)
 		}
 		if k.ExpiresMs != 0 && p.Until(k.ExpiresMs) < expiresSoon {
@@ -66,7 +66,7 @@ func access(p *page) (any, error) {
 func (p *page) Rights(can []*fsmpb.Right) string {
 	var texts []string
 	for _, r := range can {
-		texts = append(texts, fsm.RightText(r))
+		texts = append(texts, rights.Text(r))
 	}
 	return strings.Join(texts, ", ")
 }

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 )
 
 // maxFormBytes limits all forms but that of a message, and the requests that a page shows as commands.
@@ -255,7 +255,7 @@ func (a *action) carryOut() bool {
 			a.in.Set("attempt", attempt)
 		case a.Unsure:
 			a.Problem += " Close this dialog and look at the page before you try again."
-		case a.in.Has("only") && (got.Code == fsm.CodeJobChanged || got.Code == fsm.CodeMessageNotFound):
+		case a.in.Has("only") && (got.Code == errcode.JobChanged || got.Code == errcode.MessageNotFound):
 			m, _ := a.openJob()
 			a.Button, a.Problem = "", movedOn(m)
 		case i > 0:

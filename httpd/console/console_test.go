@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -60,7 +60,7 @@ func TestUnknownOutcomes(t *testing.T) {
 
 func TestCancelledTaskShowsItsReason(t *testing.T) {
 	p := &page{Now: time.Now(), Tasks: []*fsmpb.Task{{Create: &fsmpb.CreateTask{Queue: "a"}, Status: fsmpb.TaskStatus_CANCELLED, EndedMs: 1,
-		Error: &fsmpb.Error{Code: fsm.CodeTargetNotFound, Queue: "b"}}}}
+		Error: &fsmpb.Error{Code: errcode.TargetNotFound, Queue: "b"}}}}
 	var html bytes.Buffer
 	if err := templates().ExecuteTemplate(&html, "tasks", p); err != nil || !bytes.Contains(html.Bytes(), []byte("Cancelled, because there is no queue b")) {
 		t.Errorf("%s, %v", &html, err)

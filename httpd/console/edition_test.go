@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -35,7 +35,7 @@ func confirmInQueue(t *testing.T, form string) (a *action, sent string) {
 			fmt.Fprint(w, `{}`)
 		}
 	})
-	p.Explain = func(e *fsm.Error) (int, string) { return http.StatusBadRequest, e.Code + " " + e.Detail }
+	p.Explain = func(e *errcode.Error) (int, string) { return http.StatusBadRequest, e.Code + " " + e.Detail }
 	p.act()
 	return p.Action, sent
 }

@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/query"
 	"github.com/fastqueue/fastqueue/internal/input"
 )
 
@@ -232,7 +232,7 @@ func (f *filter) addTime(at time.Time, field, flag string) int64 {
 // canChange reports whether a message can begin or cease to match the filter.
 func (f *filter) canChange() bool {
 	q := f.query
-	return q.State != nil || q.Worker+q.Error+q.WaitName != "" || q.MinAttempts > 0 || fsm.LimitsSince(q)
+	return q.State != nil || q.Worker+q.Error+q.WaitName != "" || q.MinAttempts > 0 || query.LimitsSince(q)
 }
 
 // freeze lowers an upper limit on times of the query, so that it leaves out what happens after atMS.
@@ -278,7 +278,7 @@ func (q *queue) matching(f *filter, limit int) (n uint64, exact bool, err error)
 	case len(f.json) > 1, isFinished(f.query.GetState()):
 		found, next, err := q.peek(f.query, nil, limit)
 		found = slices.DeleteFunc(found, func(m *message) bool {
-			return f.deletes && !fsm.FailuresMatch(m.Failures, f.query.Error, true)
+			return f.deletes && !query.FailuresMatch(m.Failures, f.query.Error, true)
 		})
 		return uint64(len(found)), next == nil, err
 	case f.query.State == nil:

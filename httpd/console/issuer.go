@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/rights"
 )
 
 // trustedIssuers returns the issuers with their rules. The query checks no right, so users who are not admins get none.
@@ -21,7 +21,7 @@ func (p *page) trustedIssuers() ([]*fsmpb.Issuer, error) {
 // ableIssuers returns the names of the issuers that have a rule with a right.
 func ableIssuers(issuers []*fsmpb.Issuer, verb, queue string) (names []string) {
 	for _, issuer := range issuers {
-		if slices.ContainsFunc(issuer.Rules, func(r *fsmpb.IssuerRule) bool { return fsm.Allows(r.Can, verbOf(verb), queue) }) {
+		if slices.ContainsFunc(issuer.Rules, func(r *fsmpb.IssuerRule) bool { return rights.Allows(r.Can, verbOf(verb), queue) }) {
 			names = append(names, issuer.Name)
 		}
 	}

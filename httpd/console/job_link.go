@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
 )
 
 const linkTag = "fastqueue.link."
@@ -69,7 +69,7 @@ func (m *message) linkValues() map[string]string {
 	}
 	from, to := time.UnixMilli(m.Message.SentMs).Add(-time.Minute).UTC(), end.Add(time.Minute).UTC()
 	return map[string]string{
-		"{id}": fsm.MessageID(m.Number), "{queue}": m.Queue.Name, "{trace_id}": trace,
+		"{id}": jobid.Format(m.Number), "{queue}": m.Queue.Name, "{trace_id}": trace,
 		"{key}": m.Message.Key, "{group}": m.Message.Group,
 		"{from}": from.Format(time.RFC3339), "{from_ms}": fmt.Sprint(from.UnixMilli()),
 		"{to}": to.Format(time.RFC3339), "{to_ms}": fmt.Sprint(to.UnixMilli()),

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
 )
 
 // lanes shows periods of time, with a lane for each state of a message or for each node.
@@ -61,7 +61,7 @@ func journey(p *page) (any, error) {
 		return nil, err
 	}
 	m, err := p.Queue.message(p.Query.Get("id"))
-	if number, ok := fsm.ParseMessageID(p.Query.Get("id")); ok && m == nil && err == nil {
+	if number, ok := jobid.Parse(p.Query.Get("id")); ok && m == nil && err == nil {
 		m, err = p.locate(number)
 	}
 	if m == nil {
@@ -112,7 +112,7 @@ func (p *page) senderOf(id uint64) (string, error) {
 		return "a schedule", nil
 	case id == p.User.Id:
 		return p.User.Name, nil
-	case id >= 1<<62: // see fsm.SubjectID
+	case id >= 1<<62: // see access.SubjectID
 		return "a caller of a trusted issuer", nil
 	case p.Lacks("admin", "") != "":
 		return unknown, nil

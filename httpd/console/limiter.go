@@ -6,8 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/rights"
 )
 
 // membersRoute is the main page of a limiter.
@@ -47,7 +48,7 @@ func (q *queue) hasPausedLimiter() bool {
 	if limiter := q.page.Find(q.Settings.GetLimitedBy()); limiter != nil {
 		limit = limiter.Limiter.GetLimit()
 	}
-	return !q.IsLimiter() && (limit == fsm.BlockedByQueuePause || limit == fsm.BlockedByJobPause)
+	return !q.IsLimiter() && (limit == errcode.BlockedByQueuePause || limit == errcode.BlockedByJobPause)
 }
 
 func (q *queue) flagOfLimiter() flag {
@@ -66,13 +67,13 @@ func (q *queue) flagOfLimiter() flag {
 
 // limitTexts say what the limits in fsmpb.LimiterInfo mean.
 var limitTexts = map[string]string{
-	fsm.BlockedByQueuePause:  "The limiter is paused.",
-	fsm.BlockedByJobPause:    "A job has paused the limiter.",
-	fsm.BlockedByLeases:      "The limiter is at its maximum of leased jobs.",
-	fsm.BlockedByRate:        "The limiter has used up its rate.",
-	fsm.BlockedByTurn:        "It is the turn of another member.",
-	fsm.BlockedByMemberPause: "The member itself is paused.",
-	fsm.BlockedByFullTarget:  "It waits for room in a queue to which its jobs send.",
+	errcode.BlockedByQueuePause:  "The limiter is paused.",
+	errcode.BlockedByJobPause:    "A job has paused the limiter.",
+	errcode.BlockedByLeases:      "The limiter is at its maximum of leased jobs.",
+	errcode.BlockedByRate:        "The limiter has used up its rate.",
+	errcode.BlockedByTurn:        "It is the turn of another member.",
+	errcode.BlockedByMemberPause: "The member itself is paused.",
+	errcode.BlockedByFullTarget:  "It waits for room in a queue to which its jobs send.",
 }
 
 // LimitText explains a limit of a limiter in one sentence.
@@ -117,7 +118,7 @@ func addMember(a *action) error {
 	limiter, choice := a.in.Get("queue"), field{Name: "member", Label: "Queue"}
 	for _, q := range a.page.Queues {
 		canJoin := !q.IsLimiter() && !q.IsTopic() && q.Settings.GetLimitedBy() == ""
-		if canJoin && fsm.MayAllow(a.page.User.GetCan(), fsmpb.Verb_MANAGE, q.Name) {
+		if canJoin && rights.MayAllow(a.page.User.GetCan(), fsmpb.Verb_MANAGE, q.Name) {
 			choice.Options = append(choice.Options, pair{q.Name, q.Name})
 		}
 	}

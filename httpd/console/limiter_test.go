@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -17,7 +17,7 @@ func TestWorkersAreNotBlamedForALimiter(t *testing.T) {
 		want  flag
 	}{
 		"the limiter has room":           {&fsmpb.LimiterInfo{}, 1, isBehind},
-		"the limiter is at its rate":     {&fsmpb.LimiterInfo{Limit: fsm.BlockedByRate}, 0, awaitsLimiter},
+		"the limiter is at its rate":     {&fsmpb.LimiterInfo{Limit: errcode.BlockedByRate}, 0, awaitsLimiter},
 		"only waiting groups are left":   {&fsmpb.LimiterInfo{WaitingGroups: 1}, 1, awaitsLimiter},
 		"other groups can lack a worker": {&fsmpb.LimiterInfo{WaitingGroups: 1}, 0, isBehind},
 	} {

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/auth"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // The name of an issuer follows these routes. Each issuer has its own callback, so that one cannot get the codes of another.
@@ -71,7 +71,7 @@ func (p *page) login() error {
 	if err != nil {
 		return p.showLogin(next, err)
 	}
-	p.setCookie(CookieName(p.Cluster.ClusterID), token, fsm.RefreshTokenLife)
+	p.setCookie(CookieName(p.Cluster.ClusterID), token, limits.RefreshTokenLife)
 	return p.redirect(cmp.Or(next, Path))
 }
 

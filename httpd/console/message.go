@@ -13,8 +13,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
 )
 
 const (
@@ -59,12 +60,12 @@ func (q *queue) peek(f *fsmpb.MessageFilter, after *fsmpb.PeekPosition, limit in
 
 // message returns nil if the queue has no message with this ID.
 func (q *queue) message(id string) (*message, error) {
-	number, ok := fsm.ParseMessageID(id)
+	number, ok := jobid.Parse(id)
 	if !ok || number == 0 {
 		return nil, nil
 	}
 	found, _, err := q.readMessages(&fsmpb.PeekMessages{Number: number})
-	if fsm.HasCode(err, fsm.CodeMessageNotFound) {
+	if errcode.Has(err, errcode.MessageNotFound) {
 		return nil, nil
 	} else if err != nil {
 		return nil, err
@@ -262,7 +263,7 @@ func downloadBody(p *page) (any, error) {
 	if err != nil {
 		return nil, err
 	} else if m == nil {
-		return nil, &fsm.Error{Code: fsm.CodeMessageNotFound}
+		return nil, &errcode.Error{Code: errcode.MessageNotFound}
 	}
 	switch position := whole(p.Query.Get("entry")); {
 	case p.Query.Has("entry") && position >= uint64(len(m.Steps)):

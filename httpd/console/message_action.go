@@ -9,8 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 const (
@@ -51,7 +52,7 @@ func changeMessages(a *action) error {
 	case "redo":
 		lacksNames = !c.addRedo(a)
 	case "move":
-		to := clip(fsm.MaxQueueNameBytes, a.ask(field{Name: "to", Label: "To the queue"}))
+		to := clip(limits.MaxQueueNameBytes, a.ask(field{Name: "to", Label: "To the queue"}))
 		c = change{"ReturnMessage", object{"Queue": to}, []string{"return", q.Name, "--to", to}, "from " + q.Name, "moved to " + to}
 		a.Text = "Each message becomes ready in the other queue and keeps its ID. " +
 			"A job that waits keeps its wait, and one that waits for children does not move. " +
@@ -115,7 +116,7 @@ func (c change) ofSelection(a *action, q *queue) (err error) {
 	}
 	if len(refs) == 0 {
 		return cmp.Or(err, invalid("Select at least one message."))
-	} else if err != nil && !fsm.HasCode(err, fsm.CodeInvalid) {
+	} else if err != nil && !errcode.Has(err, errcode.Invalid) {
 		return err
 	}
 	if n := selected - len(refs); n > 0 {

@@ -5,12 +5,13 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // maxOutputReads is enough for all that a job keeps, and ends the reads of a job that keeps writing.
-const maxOutputReads = fsm.MaxOutputBytes/fsm.MaxOutputWriteBytes + 2
+const maxOutputReads = limits.MaxOutputBytes/limits.MaxOutputWriteBytes + 2
 
 // outputPart is text of a job, after a remark of the console. Either can be empty.
 type outputPart struct{ Remark, Text string }
@@ -29,7 +30,7 @@ func (m *message) readOutput() ([]outputPart, error) {
 	for range maxOutputReads {
 		peek := &fsmpb.PeekMessages{Queue: m.Queue.Name, Number: m.Number, OutputAfter: new(position)}
 		found, err := m.Queue.page.read(&fsmpb.Query{Op: &fsmpb.Query_PeekMessages{PeekMessages: peek}})
-		if fsm.HasCode(err, fsm.CodeMessageNotFound) { // the next update says that the job has left
+		if errcode.Has(err, errcode.MessageNotFound) { // the next update says that the job has left
 			break
 		} else if len(found.GetPeek().GetOutput()) == 0 {
 			return parts, err

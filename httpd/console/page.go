@@ -14,9 +14,10 @@ import (
 
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/cluster/cron"
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/history"
+	"github.com/fastqueue/fastqueue/fsm/limits"
+	"github.com/fastqueue/fastqueue/fsm/rights"
 	"github.com/fastqueue/fastqueue/internal/input"
 )
 
@@ -93,7 +94,7 @@ func (p *page) load() error {
 		return err
 	}
 	p.User = user.GetCaller()
-	tasks, err := p.read(&fsmpb.Query{Op: &fsmpb.Query_ListTasks{ListTasks: &fsmpb.ListTasks{Limit: fsm.MaxTasks}}})
+	tasks, err := p.read(&fsmpb.Query{Op: &fsmpb.Query_ListTasks{ListTasks: &fsmpb.ListTasks{Limit: limits.MaxTasks}}})
 	if err != nil {
 		return err
 	}
@@ -154,11 +155,11 @@ func collect[T any](next func(last *T) (items []*T, more bool, err error)) (all 
 // Lacks returns why the user does not have a right, such as "send" on a queue. It is empty if the user has it.
 func (p *page) Lacks(verb, queue string) string {
 	right := &fsmpb.Right{Verb: verbOf(verb), Pattern: queue}
-	onSomeQueue := func(r *fsmpb.Right) bool { return fsm.Includes(r, right.Verb, r.Pattern) }
-	if fsm.MayAllow(p.User.GetCan(), right.Verb, queue) || queue == "" && slices.ContainsFunc(p.User.GetCan(), onSomeQueue) {
+	onSomeQueue := func(r *fsmpb.Right) bool { return rights.Includes(r, right.Verb, r.Pattern) }
+	if rights.MayAllow(p.User.GetCan(), right.Verb, queue) || queue == "" && slices.ContainsFunc(p.User.GetCan(), onSomeQueue) {
 		return ""
 	}
-	return p.needs(fsm.RightText(right))
+	return p.needs(rights.Text(right))
 }
 
 func verbOf(name string) fsmpb.Verb { return fsmpb.Verb(fsmpb.Verb_value[strings.ToUpper(name)]) }

@@ -8,13 +8,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/setting"
 	"github.com/fastqueue/fastqueue/internal/input"
 )
 
-// setting is a row of the settings page.
-type setting struct {
+// settingRow is a row of the settings page.
+type settingRow struct {
 	Section, Name, Label, Unit, Help string // a section begins at its first row
 
 	Value, Was string
@@ -29,30 +29,30 @@ var textSettings = map[string]func(*fsmpb.QueueSettings) string{
 	"labels":            func(s *fsmpb.QueueSettings) string { return strings.Join(s.GetLabels(), ",") },
 }
 
-func (s setting) isText() bool { return textSettings[s.Name] != nil }
+func (s settingRow) isText() bool { return textSettings[s.Name] != nil }
 
 // IsSwitch reports whether the value is true or false.
-func (s setting) IsSwitch() bool {
-	return !s.isText() && fsm.QueueSettingOf(s.Name).Switch
+func (s settingRow) IsSwitch() bool {
+	return !s.isText() && setting.Named(s.Name).Switch
 }
 
 // settingsOfForm returns the rows with what the user has entered. The form also has the values that it first showed, so that
 // saving one setting does not undo what others have changed since then.
-func (p *page) settingsOfForm() []setting {
+func (p *page) settingsOfForm() []settingRow {
 	rows := slices.Clone(settingRows)
 	if p.Queue.IsTopic() {
-		rows = slices.DeleteFunc(rows, func(s setting) bool { return !fsm.IsTopicSetting(s.Name) && s.Name != "labels" })
+		rows = slices.DeleteFunc(rows, func(s settingRow) bool { return !setting.FitsTopic(s.Name) && s.Name != "labels" })
 		rows[0].Section = "Messages"
 	}
 	if p.Queue.IsLimiter() {
-		rows = slices.DeleteFunc(rows, func(s setting) bool { return !fsm.IsLimiterSetting(s.Name) })
+		rows = slices.DeleteFunc(rows, func(s settingRow) bool { return !setting.FitsLimiter(s.Name) })
 	}
 	for i := range rows {
 		s := &rows[i]
 		if s.isText() {
 			s.Was = textSettings[s.Name](p.Queue.Settings)
 		} else {
-			s.Was = fmt.Sprint(fsm.QueueSettingOf(s.Name).Of(p.Queue.Settings))
+			s.Was = fmt.Sprint(setting.Named(s.Name).Of(p.Queue.Settings))
 		}
 		if s.IsSwitch() {
 			s.Was = fmt.Sprint(s.Was != "0")
@@ -61,7 +61,7 @@ func (p *page) settingsOfForm() []setting {
 			s.Was, s.Value = p.Form.Get("was."+s.Name), strings.TrimSpace(p.Form.Get(s.Name))
 		}
 		if !s.isText() && !s.IsSwitch() {
-			limits := fsm.QueueSettingOf(s.Name)
+			limits := setting.Named(s.Name)
 			if n, ok := s.forAPI().(int64); !ok || n < limits.Min || n > limits.Max {
 				s.Allowed = fmt.Sprintf("A whole number from %d to %d.", limits.Min, limits.Max)
 				if limits.Seconds {
@@ -74,7 +74,7 @@ func (p *page) settingsOfForm() []setting {
 }
 
 // forAPI returns the number that the value means. Other texts stay as they are, so that the API says what it allows.
-func (s setting) forAPI() any {
+func (s settingRow) forAPI() any {
 	parse := input.Whole
 	switch {
 	case s.Name == "labels":
@@ -83,7 +83,7 @@ func (s setting) forAPI() any {
 		return s.Value
 	case s.IsSwitch() && (s.Value == "true" || s.Value == "false"):
 		return s.Value == "true"
-	case fsm.QueueSettingOf(s.Name).Seconds:
+	case setting.Named(s.Name).Seconds:
 		parse = input.Seconds
 	case strings.HasSuffix(s.Name, "_bytes"):
 		parse = input.Size
@@ -94,8 +94,8 @@ func (s setting) forAPI() any {
 	return s.Value
 }
 
-func changed(rows []setting) []setting {
-	return slices.DeleteFunc(slices.Clone(rows), func(s setting) bool { return s.Value == s.Was })
+func changed(rows []settingRow) []settingRow {
+	return slices.DeleteFunc(slices.Clone(rows), func(s settingRow) bool { return s.Value == s.Was })
 }
 
 func settings(p *page) (any, error) {
@@ -114,10 +114,10 @@ func settings(p *page) (any, error) {
 }
 
 // Warning names the settings of the queue that contradict each other.
-func (q *queue) Warning() string { return QueueWarning(fsm.SettingsByName(q.Settings)) }
+func (q *queue) Warning() string { return QueueWarning(setting.ByName(q.Settings)) }
 
 // effect says what a change does to the messages that the queue has now.
-func (q *queue) effect(s setting) string {
+func (q *queue) effect(s settingRow) string {
 	value, _ := s.forAPI().(int64)
 	switch n := uint64(value); {
 	case s.Name == "max_attempts":
@@ -187,24 +187,24 @@ func updateQueue(a *action) error {
 
 // QueueWarning returns sentences about the settings of a queue that contradict each other, or an empty text. setting returns
 // a value by its name in the API.
-func QueueWarning(setting func(name string) int64) string {
+func QueueWarning(option func(name string) int64) string {
 	var sentences []string
 	add := func(format string, values ...any) { sentences = append(sentences, fmt.Sprintf(format, values...)) }
-	delay, longest := setting("retry_delay"), setting("max_retry_delay")
+	delay, longest := option("retry_delay"), option("max_retry_delay")
 	if delay > max(longest, 1) { // 0 may turn off the default of one second
 		add("max_retry_delay (%d s) cuts retry_delay (%d s). Raise max_retry_delay, or lower retry_delay.", longest, delay)
 	}
-	if retention := setting("retention"); retention > 0 && min(delay, longest) >= retention && setting("max_attempts") != 1 {
+	if retention := option("retention"); retention > 0 && min(delay, longest) >= retention && option("max_attempts") != 1 {
 		add("Failed messages expire before their second attempt. Raise retention (%d s), or lower retry_delay (%d s).", retention, delay)
 	}
-	if all, each := setting("max_leased"), setting("max_leased_per_group"); all > 0 && each > all {
+	if all, each := option("max_leased"), option("max_leased_per_group"); all > 0 && each > all {
 		add("max_leased (%d) cuts max_leased_per_group (%d). Raise max_leased, or lower max_leased_per_group.", all, each)
 	}
-	all, each, period := setting("max_per_period"), setting("max_per_period_per_group"), setting("rate_period")
+	all, each, period := option("max_per_period"), option("max_per_period_per_group"), option("rate_period")
 	if all > 0 && each > all {
 		add("max_per_period (%d) cuts max_per_period_per_group (%d). Raise the first one, or lower the second one.", all, each)
 	}
-	if all <= 0 && each <= 0 && period > 0 && period != fsm.QueueSettingOf("rate_period").Default {
+	if all <= 0 && each <= 0 && period > 0 && period != setting.Named("rate_period").Default {
 		add("rate_period (%d s) has no effect without a limit. Set max_per_period or max_per_period_per_group.", period)
 	}
 	return strings.Join(sentences, " ")

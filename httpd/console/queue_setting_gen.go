@@ -2,7 +2,7 @@
 
 package console
 
-var settingRows = []setting{
+var settingRows = []settingRow{
 	{
 		Section: "Attempts", Name: "visibility_timeout", Label: "Visibility timeout", Unit: "seconds",
 		Help: "How long a lease lasts if the worker does not renew it.",

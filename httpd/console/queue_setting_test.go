@@ -6,16 +6,16 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/setting"
 )
 
 // The form lacks some settings: a queue is paused with a button, two belong to FIFO queues, two are retired, and the others never change.
 func TestEverySettingHasARow(t *testing.T) {
 	switches := []string{"paused", "fifo", "deduplicate_content", "deduplicate_per_group", "topic", "delete_when_idle", "limiter",
 		"edition", "workflow"}
-	for _, s := range fsm.QueueSettings {
-		hasRow := slices.ContainsFunc(settingRows, func(row setting) bool { return row.Name == s.Name })
+	for _, s := range setting.All {
+		hasRow := slices.ContainsFunc(settingRows, func(row settingRow) bool { return row.Name == s.Name })
 		if hasRow == slices.Contains(switches, s.Name) {
 			t.Errorf("%s has a row: %t", s.Name, hasRow)
 		}

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/history"
+	"github.com/fastqueue/fastqueue/fsm/setting"
 )
 
 const (
@@ -21,7 +21,7 @@ const (
 func attempted(s *history.Sample) uint32 { return s.Deleted + s.Failed }
 
 func (q *queue) period() time.Duration {
-	return time.Duration(fsm.QueueSettingOf("rate_period").Of(q.Settings)) * time.Second
+	return time.Duration(setting.Named("rate_period").Of(q.Settings)) * time.Second
 }
 
 // waitsForRate reports whether a rate, and not a lack of workers, is why the ready messages wait.

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // CanRedo reports whether the job is dead, or a dead letter that neither runs nor waits.
@@ -53,7 +53,7 @@ func (c *change) addRedo(a *action) bool {
 		a.Text = "The child runs again on its own, and keeps its saved steps. " +
 			"Check first that its parent has not compensated the failure, for example with a refund."
 	case len(names) > 0:
-		a.Text = "The job is retried, and repeats " + clip(fsm.MaxStepNameBytes, names[0]) + ". " + aboutRedo
+		a.Text = "The job is retried, and repeats " + clip(limits.MaxStepNameBytes, names[0]) + ". " + aboutRedo
 	default:
 		a.Text = "Each dead job that has all these names is retried, and repeats them. " + aboutRedo
 		text := a.ask(field{Name: "steps", Label: "Steps, calls or waits", Type: "textarea", Hint: "One name in each line."})

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -76,7 +76,7 @@ func TestSendKeepsAJob(t *testing.T) {
 func TestStatusOfASet(t *testing.T) {
 	for want, rec := range map[flag]*fsmpb.Set{
 		setIsOpen: {}, setIsSealed: {SealedMs: 1}, setHasEnded: {SealedMs: 1, EndedMs: 2}, setHasExpired: {EndedMs: 2},
-		setIsStuck: {SealedMs: 1, Error: &fsmpb.Error{Code: fsm.CodeSetNoQueue}},
+		setIsStuck: {SealedMs: 1, Error: &fsmpb.Error{Code: errcode.SetNoQueue}},
 	} {
 		if got := (set{Set: rec}).Flag(); got != want {
 			t.Errorf("%v is %s, want %s", rec, got.Text, want.Text)

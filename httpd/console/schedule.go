@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/cluster/cron"
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
 )
 
 // schedule is a schedule with what addRuns has found out.
@@ -35,7 +35,7 @@ func (s schedule) due() int64 {
 func (s schedule) Signals() bool { return s.Message.GetIfExists() == fsmpb.IfExists_AS_SIGNAL }
 
 // Duplicate returns the ID of the message that had the key at the last planned time.
-func (s schedule) Duplicate() string { return fsm.MessageID(s.DuplicateOf) }
+func (s schedule) Duplicate() string { return jobid.Format(s.DuplicateOf) }
 
 var (
 	everyMinutes = regexp.MustCompile(`^\*/(2|3|4|5|6|10|12|15|20|30) \* \* \* \*$`)

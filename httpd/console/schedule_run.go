@@ -6,7 +6,9 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/query"
 )
 
 // The list of schedules shows runsInRow runs of each, and the page of one schedule runsOnPage.
@@ -41,7 +43,7 @@ func (p *page) addRuns(rows []schedule, limit int) {
 	for _, s := range rows {
 		names = append(names, s.Name)
 	}
-	var found map[string]fsm.ScheduleRuns
+	var found map[string]query.ScheduleRuns
 	if node, ok := p.Node.(interface{ FSM() *fsm.FSM }); ok {
 		if state := node.FSM(); state != nil {
 			found = state.ScheduleRuns(p.User, names, limit)
@@ -114,7 +116,7 @@ func (s schedule) isCurrent(r run) bool {
 func oneSchedule(p *page) (any, error) {
 	query := &fsmpb.ListSchedules{Name: p.Query.Get("name"), Limit: 1}
 	if query.Name == "" {
-		return nil, &fsm.Error{Code: fsm.CodeScheduleNotFound}
+		return nil, &errcode.Error{Code: errcode.ScheduleNotFound}
 	}
 	found, err := p.read(&fsmpb.Query{Op: &fsmpb.Query_ListSchedules{ListSchedules: query}})
 	if err != nil {

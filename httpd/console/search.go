@@ -6,8 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // result is a row of the search.
@@ -120,10 +121,10 @@ const groupOfKey = " group:"
 // when it has more than a page can show.
 func (p *page) findJobs(text string) (jobs []*message, err error) {
 	var queries []*fsmpb.FindJobs
-	if key, group, _ := strings.Cut(text, groupOfKey); key != "" && len(key) <= fsm.MaxKeyBytes {
+	if key, group, _ := strings.Cut(text, groupOfKey); key != "" && len(key) <= limits.MaxKeyBytes {
 		queries = append(queries, &fsmpb.FindJobs{Key: key, Group: group})
 	}
-	if id, ok := fsm.ParseMessageID(text); ok && id != 0 {
+	if id, ok := jobid.Parse(text); ok && id != 0 {
 		queries = append(queries, &fsmpb.FindJobs{Number: id})
 	}
 	seen := map[uint64]bool{}
@@ -146,7 +147,7 @@ func (p *page) findJobs(text string) (jobs []*message, err error) {
 
 // locate finds a job in whichever queue it is now, or returns nil.
 func (p *page) locate(number uint64) (*message, error) {
-	jobs, err := p.findJobs(fsm.MessageID(number))
+	jobs, err := p.findJobs(jobid.Format(number))
 	if i := slices.IndexFunc(jobs, func(m *message) bool { return m.Number == number }); i >= 0 {
 		return jobs[i], nil
 	}
@@ -156,7 +157,7 @@ func (p *page) locate(number uint64) (*message, error) {
 // searchCopies adds to rows the copies of an event, given the ID of one. They have successive IDs.
 func (p *page) searchCopies(id string, rows []result) (*searchPage, error) {
 	const spareCopies = 10 // for subscribers that are temporary, hidden from the user, or gone
-	number, _ := fsm.ParseMessageID(id)
+	number, _ := jobid.Parse(id)
 	one, err := p.locate(number)
 	if one == nil || one.Message.Topic == "" {
 		return &searchPage{Results: rows, Notes: []string{"No copy of an event that you may see has this ID."}}, err

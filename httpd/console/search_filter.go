@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // scanQueries is how many queries a page spends on one scan. A link continues an unfinished scan.
@@ -129,9 +129,9 @@ func (m *matches) linkTo(p *page, after uint64) {
 	}
 }
 
-// count reads the counts of all pages, as far as the scan and fsm.MaxCounted allow.
+// count reads the counts of all pages, as far as the scan and limits.MaxCounted allow.
 func (m *matches) count(p *page, f *fsmpb.MessageFilter) error {
-	query := &fsmpb.SearchJobs{Filter: f, Count: true, Limit: fsm.MaxCounted}
+	query := &fsmpb.SearchJobs{Filter: f, Count: true, Limit: limits.MaxCounted}
 	for i := 0; i < scanQueries && query.Limit > 0 && !m.IsExact; i++ {
 		found, err := p.searchJobs(query)
 		if err != nil {

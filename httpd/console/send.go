@@ -13,6 +13,8 @@ import (
 
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/internal/input"
 )
 
@@ -111,14 +113,14 @@ func formOf(queue string, m *message) url.Values {
 		}
 		if m.Message.Key != "" && !slices.Contains(form["attribute"], fsm.CopyAttribute) { // Otherwise its worker would claim that key.
 			form.Add("attribute", fsm.CopyAttribute)
-			form.Add("value", fsm.MessageID(m.Number))
+			form.Add("value", jobid.Format(m.Number))
 		}
 	}
 	return form
 }
 
 func attributesOf(form url.Values) (all []pair) {
-	for i, name := range first(min(len(form["value"]), fsm.MaxAttributes+1), form["attribute"]) {
+	for i, name := range first(min(len(form["value"]), limits.MaxAttributes+1), form["attribute"]) {
 		all = append(all, pair{name, form["value"][i]})
 	}
 	return all
@@ -142,7 +144,7 @@ func sendMessages(a *action) error {
 		return errNoKey
 	case keepErr != nil:
 		return keepErr
-	case times < 1 || times > fsm.MaxBatchEntries || int(times)*size > fsm.MaxMessageBytes:
+	case times < 1 || times > limits.MaxBatchEntries || int(times)*size > limits.MaxMessageBytes:
 		return invalid("You can send 1 to 1,000 messages at once, with up to 1 MiB together.")
 	}
 	a.describeSend(when, int(times))
@@ -156,8 +158,8 @@ func (a *action) keep() (*int64, error) {
 		return nil, nil
 	}
 	seconds, err := input.Seconds(text)
-	if err != nil || seconds < 0 || seconds > int64(fsm.MaxKeep.Seconds()) {
-		return nil, invalid("Write how long the job is kept like this: 90s, 15m or 7d. The limit is " + span(fsm.MaxKeep) + ".")
+	if err != nil || seconds < 0 || seconds > int64(limits.MaxKeep.Seconds()) {
+		return nil, invalid("Write how long the job is kept like this: 90s, 15m or 7d. The limit is " + span(limits.MaxKeep) + ".")
 	}
 	return &seconds, nil
 }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/cluster"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/history"
 )
@@ -49,8 +49,8 @@ type Request struct {
 	API     http.Handler // the v1 API
 	Login   func(name, password string) (token string, err error)
 	Issuers Issuers
-	Explain func(*fsm.Error) (status int, text string) // as in the v1 API
-	Callers func(context.Context) cluster.CallerList   // of all nodes; nil: none are shown
+	Explain func(*errcode.Error) (status int, text string) // as in the v1 API
+	Callers func(context.Context) cluster.CallerList       // of all nodes; nil: none are shown
 
 	CookieErr error // why a login cookie gave no Caller
 }
@@ -105,7 +105,7 @@ func Serve(ctx context.Context, r *Request) (*Response, error) {
 func (p *page) serve() (err error) {
 	if p.HTTP.Method == http.MethodPost {
 		if p.Form, err = url.ParseQuery(string(p.Body)); err != nil {
-			return &fsm.Error{Code: fsm.CodeInvalid, Detail: "The body is not a valid form.", Cause: err}
+			return &errcode.Error{Code: errcode.Invalid, Detail: "The body is not a valid form.", Cause: err}
 		}
 	}
 	switch file, isFile := files()[p.Route]; {
@@ -120,7 +120,7 @@ func (p *page) serve() (err error) {
 		return p.beginLogin(p.Route[len(beginRoute):])
 	case strings.HasPrefix(p.Route, callbackRoute):
 		return p.finishLogin(p.Route[len(callbackRoute):])
-	case p.CookieErr != nil && !fsm.HasCode(p.CookieErr, fsm.CodeUnauthenticated, auth.CodeTokenExpired):
+	case p.CookieErr != nil && !errcode.Has(p.CookieErr, errcode.Unauthenticated, auth.CodeTokenExpired):
 		return p.awaitLeader()
 	case p.Caller == nil:
 		return p.askForLogin()
@@ -128,13 +128,13 @@ func (p *page) serve() (err error) {
 	rt, ok := routes[p.Route]
 	if !ok {
 		rt = route{title: "Not found", data: func(*page) (any, error) {
-			return nil, &fsm.Error{Code: "not_found", Detail: "The console has no page at this address."}
+			return nil, &errcode.Error{Code: "not_found", Detail: "The console has no page at this address."}
 		}}
 	}
 	p.Title = rt.title
 	if err := p.load(); err != nil && p.Stale {
 		return p.awaitLeader()
-	} else if fsm.HasCode(err, fsm.CodeUnauthenticated) {
+	} else if errcode.Has(err, errcode.Unauthenticated) {
 		return p.askForLogin()
 	} else if err != nil {
 		return p.fail(err)
@@ -163,18 +163,18 @@ func (p *page) fail(err error) error {
 }
 
 func (p *page) explain(err error) (status int, text string) {
-	e, ok := errors.AsType[*fsm.Error](err)
+	e, ok := errors.AsType[*errcode.Error](err)
 	if !ok {
 		return http.StatusInternalServerError, err.Error()
 	}
 	status, text = p.Explain(e)
-	if e.PublicCode() == fsm.CodeForbidden && len(e.Names) > 0 {
+	if e.PublicCode() == errcode.Forbidden && len(e.Names) > 0 {
 		text = p.needs(e.Names[0])
 	}
 	return status, text
 }
 
-func invalid(text string) error { return &fsm.Error{Code: fsm.CodeInvalid, Detail: text} }
+func invalid(text string) error { return &errcode.Error{Code: errcode.Invalid, Detail: text} }
 
 func (p *page) redirect(to string) error {
 	p.response.Status = http.StatusSeeOther

@@ -7,8 +7,10 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
+	"github.com/fastqueue/fastqueue/fsm/query"
 )
 
 // set is a set of jobs. Users see it if they have the right send on its queue.
@@ -19,7 +21,7 @@ type set struct {
 
 func (p *page) newSet(rec *fsmpb.Set) set {
 	s := set{Set: rec}
-	if err := fsm.ErrorOf(rec.Error); err != nil {
+	if err := errcode.Of(rec.Error); err != nil {
 		_, s.Problem = p.explain(err)
 	}
 	return s
@@ -52,7 +54,7 @@ func (s set) Flag() flag {
 func (s set) Link() string { return link("/set", "name", s.Name) }
 
 // OpenJobs returns the number of members that have not ended.
-func (s set) OpenJobs() uint64 { return fsm.OpenMembers(s.Set) }
+func (s set) OpenJobs() uint64 { return query.OpenMembers(s.Set) }
 
 // EndedJobs returns the number of the other members.
 func (s set) EndedJobs() uint64 { return s.Total - s.OpenJobs() }
@@ -61,7 +63,9 @@ func (s set) EndedJobs() uint64 { return s.Total - s.OpenJobs() }
 func (s set) MessageID() string { return strconv.FormatUint(s.Message, 16) }
 
 // ExpiresMs returns when a set without its seal expires, unless it gets another member.
-func (s set) ExpiresMs() int64 { return max(s.CreatedMs, s.JoinedMs) + fsm.SetIdleTime.Milliseconds() }
+func (s set) ExpiresMs() int64 {
+	return max(s.CreatedMs, s.JoinedMs) + limits.SetIdleTime.Milliseconds()
+}
 
 // part is the members of a set in one state.
 type part struct {
@@ -100,8 +104,8 @@ func setList(p *page) (any, error) {
 
 func (p *page) setNamed(name string) (set, error) {
 	found, err := p.read(&fsmpb.Query{Op: &fsmpb.Query_GetSet{GetSet: &fsmpb.GetSet{Name: name}}})
-	if fsm.HasCode(err, fsm.CodeSetNotFound) {
-		return set{}, &fsm.Error{Code: "not_found", Detail: "There is no set with this name. A set stays for " + span(fsm.SetLifetime) + " after its end, unless it is deleted."}
+	if errcode.Has(err, errcode.SetNotFound) {
+		return set{}, &errcode.Error{Code: "not_found", Detail: "There is no set with this name. A set stays for " + span(limits.SetLifetime) + " after its end, unless it is deleted."}
 	} else if err != nil {
 		return set{}, err
 	}

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // WaitsForSignal reports whether a signal would end the wait of the job.
@@ -114,7 +114,7 @@ func endWait(a *action) error {
 	if m.EndOfWait() == "" {
 		return invalid(movedOn(m))
 	}
-	name := clip(fsm.MaxStepNameBytes, m.Awaited())
+	name := clip(limits.MaxStepNameBytes, m.Awaited())
 	a.Button, a.Title, a.Text = m.EndOfWait(), "End the wait "+name+" now?", "The job continues as if the time were over."
 	if m.WaitsForSignal() {
 		a.Title, a.Text = "Let "+name+" time out now?", "The job continues as if no signal had come in time. If its code does not expect that, it dies or rolls back."

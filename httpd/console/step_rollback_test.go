@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -121,7 +121,7 @@ func TestOnlyAnInformedUserForces(t *testing.T) {
 			command = strings.Join(p.Action.calls[0].command, " ")
 			fmt.Fprint(w, `{"Warnings": [{"Detail": "Careful."}]}`)
 		})
-		p.Explain = func(e *fsm.Error) (int, string) { return http.StatusBadRequest, e.Detail }
+		p.Explain = func(e *errcode.Error) (int, string) { return http.StatusBadRequest, e.Detail }
 		p.act()
 		if command != c.command || !strings.Contains(p.Action.Problem, c.problem) {
 			t.Errorf("%+v: sends %q, with the problem %q", c, command, p.Action.Problem)

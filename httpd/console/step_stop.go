@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -137,7 +137,7 @@ func (c change) stopEach(a *action, refs []string) {
 		maps.Copy(body, c.fields)
 		a.calls = append(a.calls, onJob(ref, body, c.command...))
 	}
-	a.skips = []string{fsm.CodeMessageNotFound, fsm.CodeStopTooLate, fsm.CodeJobChanged}
+	a.skips = []string{errcode.MessageNotFound, errcode.StopTooLate, errcode.JobChanged}
 	skipped := 0
 	a.finished = func(got *reply) {
 		if got.Code != "" {

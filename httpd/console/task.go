@@ -4,8 +4,9 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/rights"
 	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
 
@@ -42,17 +43,17 @@ func (p *page) Reason(t *fsmpb.Task) string {
 	switch e := t.GetError(); e.GetCode() {
 	case "":
 		return ""
-	case fsm.CodeTargetNotFound:
+	case errcode.TargetNotFound:
 		return ", because there is no queue " + e.Queue
-	case fsm.CodeTargetFull:
+	case errcode.TargetFull:
 		return ", because the queue " + e.Queue + " is full"
-	case fsm.CodeQueueFull:
+	case errcode.QueueFull:
 		return ", because the queue or its quota is full. Resume the task when there is room"
-	case fsm.CodeOtherOrder:
+	case errcode.OtherOrder:
 		return ", because only one of the two queues is a FIFO queue"
-	case fsm.CodeForbidden:
-		return ", because its creator lacks the right " + fsm.RightText(e.Missing)
-	case fsm.CodeNoSource:
+	case errcode.Forbidden:
+		return ", because its creator lacks the right " + rights.Text(e.Missing)
+	case errcode.NoSource:
 		return ", because a message did not die in a queue that still exists"
 	default:
 		return " with the error " + e.Code

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/rights"
 )
 
 // topicsRoute shows the subscribers of a topic, or the topics of a queue.
@@ -147,7 +147,7 @@ func (p *page) canSubscribe(q, topic *queue) bool {
 	can := p.User.GetCan()
 	return topic.IsTopic() && !q.IsTopic() && !q.IsLimiter() && topic.Settings.GetFifo() == q.Settings.GetFifo() &&
 		!slices.Contains(q.Settings.GetTopics(), topic.Name) &&
-		fsm.MayAllow(can, fsmpb.Verb_MANAGE, q.Name) && fsm.MayAllow(can, fsmpb.Verb_RECEIVE, topic.Name)
+		rights.MayAllow(can, fsmpb.Verb_MANAGE, q.Name) && rights.MayAllow(can, fsmpb.Verb_RECEIVE, topic.Name)
 }
 
 // setsTopics keeps the kind of the subscriptions that stay. If the user manages their topics, naming them would make them blocking.

@@ -74,11 +74,11 @@ func TestSettingsHaveTheFormsOfFlags(t *testing.T) {
 		text string
 		want int64
 	}{"retention": {"2w", 14 * 86400}, "max_message_bytes": {"256K", 256 << 10}, "max_length": {"2,000,000", 2e6}, "max_attempts": {"010", 10}} {
-		if got := (setting{Name: name, Value: typed.text}).forAPI(); got != typed.want {
+		if got := (settingRow{Name: name, Value: typed.text}).forAPI(); got != typed.want {
 			t.Errorf("%s %s is %v", name, typed.text, got)
 		}
 	}
-	if got := new(queue).effect(setting{Name: "retention", Value: "2w"}); !strings.Contains(got, "14 days") {
+	if got := new(queue).effect(settingRow{Name: "retention", Value: "2w"}); !strings.Contains(got, "14 days") {
 		t.Errorf("the effect of a retention of 2w: %q", got)
 	}
 }

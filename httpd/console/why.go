@@ -3,8 +3,9 @@ package console
 import (
 	"encoding/json/v2"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
 	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
 
@@ -34,7 +35,7 @@ func (m *message) Why() *why {
 // linkFor returns the page that shows a cause, or nothing if the job's own page does.
 func (m *message) linkFor(w *wire.Why) (text, address string) {
 	q, group := m.Queue, "group:"+m.Message.Group
-	if number, ok := fsm.ParseMessageID(w.ID); ok && number != 0 {
+	if number, ok := jobid.Parse(w.ID); ok && number != 0 {
 		if w.Queue != "" {
 			return "Open job " + shortID(number), link("/queue/message", "name", w.Queue, "id", shortID(number))
 		}
@@ -44,32 +45,32 @@ func (m *message) linkFor(w *wire.Why) (text, address string) {
 		return "Show these jobs", link("/queue", "name", w.Queue, "q", "state:leased")
 	}
 	switch w.Cause {
-	case "workers_blocked", fsm.BlockedByFullTarget:
+	case "workers_blocked", errcode.BlockedByFullTarget:
 		if w.Queue != "" {
 			return "Open that queue", link("/queue", "name", w.Queue)
 		}
-	case fsm.BlockedByLimiter:
+	case errcode.BlockedByLimiter:
 		return "Open the limiter", q.LimiterLink()
-	case fsm.BlockedByClusterPause:
+	case errcode.BlockedByClusterPause:
 		return "Open the cluster", link("/cluster")
-	case fsm.BlockedByQueuePause, fsm.BlockedByJobPause:
+	case errcode.BlockedByQueuePause, errcode.BlockedByJobPause:
 		return "Open the queue", q.Link("")
-	case fsm.BlockedByGroupPause:
+	case errcode.BlockedByGroupPause:
 		return "Show the groups", q.Link("/groups")
-	case fsm.BlockedByRate, fsm.BlockedByGroupRate:
+	case errcode.BlockedByRate, errcode.BlockedByGroupRate:
 		return "Open the settings", q.Link("/settings")
-	case fsm.BlockedByQuota:
+	case errcode.BlockedByQuota:
 		return "Show the usage", link("/usage")
-	case fsm.BlockedByFIFO:
+	case errcode.BlockedByFIFO:
 		return "Show the group", q.Link("", "q", group)
-	case fsm.BlockedByGroupLeases:
+	case errcode.BlockedByGroupLeases:
 		return "Show the running jobs", q.Link("", "q", group, "q", "state:leased")
-	case fsm.BlockedByLeases, "workers_busy", "jobs_ahead":
+	case errcode.BlockedByLeases, "workers_busy", "jobs_ahead":
 		if q.Leased > 0 {
 			return "Show the running jobs", q.Link("", "q", "state:leased")
 		}
 		return "Show the workers", q.Link("/workers")
-	case "no_workers", fsm.BlockedByIsolation:
+	case "no_workers", errcode.BlockedByIsolation:
 		return "Show all workers", link("/workers")
 	}
 	return "", ""

@@ -4,8 +4,10 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
+	"github.com/fastqueue/fastqueue/fsm/rights"
 )
 
 // Cluster is what the caller can see of the queues and schedules that matter to some declarations.
@@ -46,7 +48,7 @@ func (s *Step) IsQuiet() bool { return !s.IsNew && len(s.Lines) == 0 }
 // two queues swap their roles.
 const (
 	firstWave    = -1 // topics and limiters
-	afterQueues  = fsm.MaxDeadLetterChain + 1
+	afterQueues  = limits.MaxDeadLetterChain + 1
 	scheduleWave = afterQueues + 1
 	lastWave     = scheduleWave + 1
 )
@@ -146,7 +148,7 @@ func (p *planner) wouldMiss(q *Queue) bool {
 func (p *planner) isOptional(queue string) bool { return p.onlyAdds() && !p.needed[queue] }
 
 func (p *planner) mayManage(queue string) bool {
-	return fsm.MayAllow(p.cluster.Can, fsmpb.Verb_MANAGE, queue)
+	return rights.MayAllow(p.cluster.Can, fsmpb.Verb_MANAGE, queue)
 }
 
 // add adds a step, or reports that the caller has no right to it.
@@ -156,7 +158,7 @@ func (p *planner) add(s Step) {
 	case p.mayManage(s.Queue):
 		p.Steps = append(p.Steps, s)
 	case !s.IsQuiet():
-		p.Problems = append(p.Problems, Problem{s.Kind, s.Name, "", fsm.CodeForbidden, "manage " + s.Queue, s.Queue, s.IsOptional})
+		p.Problems = append(p.Problems, Problem{s.Kind, s.Name, "", errcode.Forbidden, "manage " + s.Queue, s.Queue, s.IsOptional})
 	}
 }
 

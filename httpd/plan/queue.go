@@ -6,7 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 )
 
@@ -48,9 +49,9 @@ func (p *planner) inspect(q *Queue) {
 func (p *planner) hidden(q *Queue) {
 	switch {
 	case p.Mode == Work && p.needs[q.Name]:
-		p.refuse(q.Name, "", fsm.CodeForbidden, "receive %s", q.Name)
+		p.refuse(q.Name, "", errcode.Forbidden, "receive %s", q.Name)
 	case !p.onlyAdds():
-		p.refuse(q.Name, "", fsm.CodeForbidden, "manage %s", q.Name)
+		p.refuse(q.Name, "", errcode.Forbidden, "manage %s", q.Name)
 	case p.Mode == Send && p.wouldMiss(q):
 		p.note("The API key may not read the subscriber %s, which misses messages unless sync or its worker has set it up.", q.Name)
 	}
@@ -80,7 +81,7 @@ func (p *planner) wave(q *Queue) (wave int) {
 	if q.on("topic") || q.on("limiter") {
 		return firstWave
 	}
-	for ; wave < fsm.MaxDeadLetterChain; wave++ {
+	for ; wave < limits.MaxDeadLetterChain; wave++ {
 		name := q.deathTarget()
 		if q = p.declared[name]; q == nil && p.cluster.Queues[name] != nil {
 			q = &p.cluster.Queues[name].Queue
@@ -95,13 +96,13 @@ func (p *planner) wave(q *Queue) (wave int) {
 // fits reports whether an existing queue can become the declared one.
 func (p *planner) fits(q *Queue, have *LiveQueue) bool {
 	if have.Refusal != "" {
-		p.refuse(q.Name, "name", fsm.CodeQueueExists, "%s", strings.TrimSuffix(have.Refusal, "."))
+		p.refuse(q.Name, "name", errcode.QueueExists, "%s", strings.TrimSuffix(have.Refusal, "."))
 		return false
 	}
 	for _, fixed := range []string{"fifo", "topic", "limiter"} {
 		// Without its topic or limiter, a caller would lose jobs or limits. A send that needs fifo fails by itself.
 		if have.on(fixed) != q.on(fixed) && (q.isWhole() || p.IsFile || q.on(fixed) && (fixed != "fifo" || !p.onlyCreates())) {
-			p.refuse(q.Name, fixed, fsm.CodeQueueExists,
+			p.refuse(q.Name, fixed, errcode.QueueExists,
 				"the queue %s exists with %s: %t, which cannot change: use another name, or delete it", q.Name, fixed, have.on(fixed))
 			return false
 		}
@@ -112,11 +113,11 @@ func (p *planner) fits(q *Queue, have *LiveQueue) bool {
 // compare tells a plain client how an existing queue differs from what it has asked for.
 func (p *planner) compare(q *Queue, have *LiveQueue) {
 	if missing := without(have.notEnded(q.Topics), have.Topics); len(missing) > 0 && p.Mode == Create {
-		p.refuse(q.Name, "topics", fsm.CodeQueueExists, "the queue %s exists, and does not subscribe to %s: update its topics to %s",
+		p.refuse(q.Name, "topics", errcode.QueueExists, "the queue %s exists, and does not subscribe to %s: update its topics to %s",
 			q.Name, strings.Join(missing, ", "), shown(union(have.Topics, missing)))
 	}
 	u := newUpdate(have)
-	for _, s := range append([]setting{{name: "fifo", initial: false}}, settings...) {
+	for _, s := range append([]queueSetting{{name: "fifo", initial: false}}, settings...) {
 		if value := q.Settings[s.name]; value != nil {
 			u.set(s, value)
 		}
@@ -182,7 +183,7 @@ func (p *planner) refuseRenamedLimiter(q *Queue, old string) {
 
 // isRemoved reports whether a setting that is not declared returns to its default. Without Prune it stays, because the rollback of
 // a deploy would otherwise lift a limit under its backlog. A value that an operator has set stays, too.
-func (p *planner) isRemoved(q *Queue, have *LiveQueue, s setting) bool {
+func (p *planner) isRemoved(q *Queue, have *LiveQueue, s queueSetting) bool {
 	value := s.in(have.Settings)
 	target, _ := value.(string)
 	return p.IsFile || s.isLimit && q.isOfItsApp(target) ||
@@ -192,7 +193,7 @@ func (p *planner) isRemoved(q *Queue, have *LiveQueue, s setting) bool {
 // matchFile pauses a queue if the file says so. A file never resumes one.
 func (p *planner) matchFile(q *Queue, u *update) {
 	if q.on("paused") {
-		u.set(setting{name: "paused", initial: false}, true)
+		u.set(queueSetting{name: "paused", initial: false}, true)
 	} else if u.have.on("paused") {
 		p.notePaused(OfQueue, q.Name)
 	}
@@ -277,7 +278,7 @@ func (p *planner) addLimits(q *Queue, have *LiveQueue) {
 }
 
 // canAdd reports whether a queue has never had a limit, and can get it as q declares it without a change of another one.
-func (q *LiveQueue) canAdd(declared *Queue, s setting) bool {
+func (q *LiveQueue) canAdd(declared *Queue, s queueSetting) bool {
 	if q.hasTag(settingTag+s.name) || !isSame(s.in(q.Settings), s.initial) {
 		return false
 	}

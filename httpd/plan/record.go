@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // These tags of a queue record what earlier plans have done. Programs of the previous release know the first three.
@@ -87,7 +87,7 @@ func newUpdate(have *LiveQueue) *update {
 	return &update{have: have, fields: Fields{}, tags: map[string]string{}}
 }
 
-func (u *update) set(s setting, value any) {
+func (u *update) set(s queueSetting, value any) {
 	if from := s.in(u.have.Settings); !isSame(from, value) {
 		u.fields[s.name], u.lines = value, append(u.lines, s.line(from, value))
 	}
@@ -126,7 +126,7 @@ func haveRoom(tags map[string]string) bool {
 	for name, value := range tags {
 		size += len(name) + len(value)
 	}
-	return len(tags) <= fsm.MaxTags && size <= fsm.MaxTagBytes
+	return len(tags) <= limits.MaxTags && size <= limits.MaxTagBytes
 }
 
 // after returns the settings that the queue will have.

@@ -11,7 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fastqueue/fastqueue/cluster/cron"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
@@ -40,7 +40,7 @@ func (p *planner) schedule(s Schedule) {
 	s.Cron, s.TimeZone, _ = cron.Normalize(s.Cron, cmp.Or(s.TimeZone, "UTC")) // the caller has checked them
 	have, q := p.cluster.Schedules[s.Name], p.declared[s.Queue]
 	if err := cron.CheckNewZone(s.TimeZone); err != nil && (have == nil || have.TimeZone != s.TimeZone && p.Mode != Work) {
-		p.Problems = append(p.Problems, Problem{OfSchedule, s.Name, "time_zone", fsm.CodeInvalid, err.Error(), s.Queue, false})
+		p.Problems = append(p.Problems, Problem{OfSchedule, s.Name, "time_zone", errcode.Invalid, err.Error(), s.Queue, false})
 		return
 	}
 	step := Step{Kind: OfSchedule, Name: s.Name, Queue: s.Queue, Fields: Fields{}, Wave: scheduleWave}
@@ -54,7 +54,7 @@ func (p *planner) schedule(s Schedule) {
 		return
 	case have.Queue != s.Queue && !p.IsFile && q != nil && q.isWhole():
 		text := "the schedule " + s.Name + " belongs to the queue " + have.Queue + ": delete it, or give the job another name"
-		p.Problems = append(p.Problems, Problem{OfSchedule, s.Name, "name", fsm.CodeScheduleExists, text, s.Queue, false})
+		p.Problems = append(p.Problems, Problem{OfSchedule, s.Name, "name", errcode.ScheduleExists, text, s.Queue, false})
 		return
 	case have.Queue != s.Queue && !p.IsFile:
 		step.Note = fmt.Sprintf("The schedule %s sent to the queue %s, and now sends to %s. All queues share the names of schedules.", s.Name, have.Queue, s.Queue)

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/setting"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 )
 
@@ -42,17 +42,17 @@ func CheckDefaults(kind string) error {
 	return nil
 }
 
-// setting is a number, a switch, the name of a queue or a list of names, which a plan can change at will.
-type setting struct {
+// queueSetting is a number, a switch, the name of a queue or a list of names, which a plan can change at will.
+type queueSetting struct {
 	name    string
 	initial any // in the API
 	seconds bool
 	isLimit bool // running without it can do harm, so a worker adds it before sync has run
 }
 
-var settings = func() (all []setting) {
-	for _, s := range fsm.QueueSettings {
-		one := setting{name: s.Name, initial: float64(s.Default), seconds: s.Seconds}
+var settings = func() (all []queueSetting) {
+	for _, s := range setting.All {
+		one := queueSetting{name: s.Name, initial: float64(s.Default), seconds: s.Seconds}
 		one.isLimit = strings.HasPrefix(s.Name, "max_leased") || strings.HasPrefix(s.Name, "max_per_") || s.Name == "rate_period"
 		if s.Switch {
 			one.initial = false
@@ -61,23 +61,23 @@ var settings = func() (all []setting) {
 			all = append(all, one)
 		}
 	}
-	return append(all, setting{name: "dead_letter_queue", initial: ""},
-		setting{name: "on_dead", initial: "", isLimit: true}, setting{name: "limited_by", initial: "", isLimit: true},
-		setting{name: "labels", initial: []any{}, isLimit: true}) // a child that is sent without them never gets them
+	return append(all, queueSetting{name: "dead_letter_queue", initial: ""},
+		queueSetting{name: "on_dead", initial: "", isLimit: true}, queueSetting{name: "limited_by", initial: "", isLimit: true},
+		queueSetting{name: "labels", initial: []any{}, isLimit: true}) // a child that is sent without them never gets them
 }()
 
-func settingNamed(name string) setting {
-	return settings[slices.IndexFunc(settings, func(s setting) bool { return s.name == name })]
+func settingNamed(name string) queueSetting {
+	return settings[slices.IndexFunc(settings, func(s queueSetting) bool { return s.name == name })]
 }
 
 // in returns the value among some fields, or the default of the API.
-func (s setting) in(fields Fields) any {
+func (s queueSetting) in(fields Fields) any {
 	if value, ok := fields[s.name]; ok {
 		return value
 	}
 	if s.name == "max_retry_delay" {
 		retryDelay, _ := fields["retry_delay"].(float64)
-		return float64(fsm.DefaultMaxRetryDelay(int64(retryDelay)))
+		return float64(setting.DefaultMaxRetryDelay(int64(retryDelay)))
 	}
 	return s.initial
 }
@@ -86,13 +86,13 @@ func (s setting) in(fields Fields) any {
 func (q *Queue) Numbers() func(name string) int64 {
 	wanted := q.wanted()
 	return func(name string) int64 {
-		value, _ := setting{name: name, initial: float64(fsm.QueueSettingOf(name).Default)}.in(wanted).(float64)
+		value, _ := queueSetting{name: name, initial: float64(setting.Named(name).Default)}.in(wanted).(float64)
 		return int64(value)
 	}
 }
 
 // line describes a change of the setting.
-func (s setting) line(from, to any) string {
+func (s queueSetting) line(from, to any) string {
 	if s.seconds {
 		a, _ := from.(float64)
 		b, _ := to.(float64)

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // Programs compare these texts, so they are those of Amazon SQS. TestErrors has the others.
@@ -114,7 +114,7 @@ const traced = `"MessageSystemAttributes":{"AWSTraceHeader":{"DataType":"String"
 
 func TestTraceHeaderDoesNotCount(t *testing.T) {
 	m := newMachine(t)
-	for _, limit := range []int{1024, fsm.MaxMessageBytes} {
+	for _, limit := range []int{1024, limits.MaxMessageBytes} {
 		q := m.create(fmt.Sprint("q", limit), fmt.Sprintf(`"MaximumMessageSize":"%d"`, limit))
 		message := `"MessageBody":"` + strings.Repeat("x", limit) + `",` + traced
 		m.must("SendMessage", q+`,`+message+`}`)

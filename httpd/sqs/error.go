@@ -8,7 +8,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/cluster"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -106,7 +106,7 @@ func errorOf(err error, c *call) *Error {
 	if known, ok := errors.AsType[*Error](err); ok {
 		return known
 	}
-	e, ok := errors.AsType[*fsm.Error](err)
+	e, ok := errors.AsType[*errcode.Error](err)
 	if !ok {
 		if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
 			return unavailable(err)
@@ -128,11 +128,11 @@ func rejection(e *fsmpb.Error, c *call) *Error {
 	if e.GetCode() == "" {
 		return nil
 	}
-	return errorOf(fsm.ErrorOf(e), c)
+	return errorOf(errcode.Of(e), c)
 }
 
 // translate returns the error for a code of the state machine or of the cluster.
-func translate(e *fsm.Error, c *call) *Error {
+func translate(e *errcode.Error, c *call) *Error {
 	switch e.Code {
 	case auth.CodeSignatureMissing:
 		return &Error{Type: "MissingAuthenticationToken", Status: http.StatusForbidden, Message: e.Detail}
@@ -142,45 +142,45 @@ func translate(e *fsm.Error, c *call) *Error {
 		return &Error{Type: "RequestExpired", Message: e.Detail}
 	case auth.CodeSignatureWrong:
 		return &Error{Type: "SignatureDoesNotMatch", Status: http.StatusForbidden, Message: e.Detail}
-	case fsm.CodeGroupMissing:
+	case errcode.GroupMissing:
 		return missingParameter("MessageGroupId")
-	case fsm.CodeKeyMissing:
+	case errcode.KeyMissing:
 		return invalidParameter("The queue should either have ContentBasedDeduplication enabled or MessageDeduplicationId provided explicitly")
-	case fsm.CodeLeaseExpired:
+	case errcode.LeaseExpired:
 		return invalidParameter("The receipt handle has expired.")
-	case fsm.CodeMessageTooLong:
+	case errcode.MessageTooLong:
 		if c.Action == "SendMessageBatch" {
 			return invalidParameter("One or more parameters cannot be validated. Reason: Message must be shorter than %d bytes.", e.Limit)
 		}
 		return tooLong(int(e.Limit))
-	case fsm.CodeMessageNotFound, fsm.CodeReceiptInvalid, fsm.CodeReceiptSuperseded:
+	case errcode.MessageNotFound, errcode.ReceiptInvalid, errcode.ReceiptSuperseded:
 		return &Error{Type: "ReceiptHandleIsInvalid", Status: http.StatusNotFound, Message: "The receipt handle is not valid for this queue."}
-	case fsm.CodeTooManyTags:
+	case errcode.TooManyTags:
 		return invalidParameter("Too many tags added for queue %s.", c.queue)
-	case fsm.CodeCopyTooLong, fsm.CodeCopiesTooLarge:
+	case errcode.CopyTooLong, errcode.CopiesTooLarge:
 		return invalidParameter("%s", c.explain(e))
-	case fsm.CodeSubscriberFull:
+	case errcode.SubscriberFull:
 		return &Error{Type: "OverLimit", Status: http.StatusForbidden, Message: c.explain(e)}
-	case fsm.CodeQueueFull, fsm.CodeTargetFull:
+	case errcode.QueueFull, errcode.TargetFull:
 		if e.Quota != "" {
 			return &Error{Type: "OverLimit", Status: http.StatusForbidden, Message: c.explain(e)}
 		}
 		return &Error{Type: "OverLimit", Status: http.StatusForbidden, Message: fmt.Sprintf("The queue has %d messages, and its max_length is %d.", e.Count, e.Limit)}
 	}
 	switch e.PublicCode() {
-	case fsm.CodeUnauthenticated:
+	case errcode.Unauthenticated:
 		return &Error{Type: "InvalidClientTokenId", Status: http.StatusForbidden, Message: "The security token included in the request is invalid."}
-	case fsm.CodeForbidden:
+	case errcode.Forbidden:
 		right := ""
 		if len(e.Names) > 0 {
 			right = e.Names[0]
 		}
 		return &Error{Type: "AccessDeniedException", Code: "AccessDenied", Status: http.StatusForbidden, Message: fmt.Sprintf("The API key needs the right %q for this.", right)}
-	case fsm.CodeQueueNotFound:
+	case errcode.QueueNotFound:
 		return queueDoesNotExist()
-	case fsm.CodeInvalid:
+	case errcode.Invalid:
 		return invalidParameter("%s", c.explain(e))
-	case fsm.CodeLimitReached:
+	case errcode.LimitReached:
 		return &Error{Type: "OverLimit", Status: http.StatusForbidden, Message: c.explain(e)}
 	case auth.CodeInternal:
 		return &Error{Type: "InternalFailure", Status: http.StatusInternalServerError, Message: "Internal error. Search the log of the node for this request ID."}
@@ -198,7 +198,7 @@ func translate(e *fsm.Error, c *call) *Error {
 }
 
 // explain returns the sentence of the v1 API for an error.
-func (c *call) explain(e *fsm.Error) string {
+func (c *call) explain(e *errcode.Error) string {
 	if e.Detail != "" || c.Explain == nil {
 		return e.Detail
 	}

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -59,13 +60,13 @@ func (m *machine) propose(c *fsmpb.Command) (*fsmpb.Result, error) {
 	}
 	m.index++
 	result := m.fsm.Apply(&raft.Log{Index: m.index, Term: 1, Type: raft.LogCommand, Data: entry}).([]*fsmpb.Result)[0]
-	return result, fsm.ErrorOf(result.Error)
+	return result, errcode.Of(result.Error)
 }
 
 func (m *machine) Read(_ context.Context, q *fsmpb.Query) (*fsmpb.QueryResult, error) {
 	q.Principal = m.principal
 	result := m.fsm.Query(q)
-	return result, fsm.ErrorOf(result.Error)
+	return result, errcode.Of(result.Error)
 }
 
 func (m *machine) Receive(ctx context.Context, c *fsmpb.Command, _ time.Duration) (*fsmpb.ReceiveResult, error) {

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // attribute is the value of a message attribute.
@@ -39,8 +39,8 @@ var (
 
 // attributesOf validates the attributes of a message and sorts them by name.
 func attributesOf(given, system map[string]attribute) ([]*fsmpb.Attribute, error) {
-	if len(given) > fsm.MaxAttributes {
-		return nil, invalidParameter("Number of message attributes [%d] exceeds the allowed maximum [%d].", len(given), fsm.MaxAttributes)
+	if len(given) > limits.MaxAttributes {
+		return nil, invalidParameter("Number of message attributes [%d] exceeds the allowed maximum [%d].", len(given), limits.MaxAttributes)
 	}
 	all := make([]*fsmpb.Attribute, 0, len(given)+len(system))
 	for name, v := range given {

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"regexp"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // maxEntries is the number of entries in a batch of SQS.
@@ -79,8 +79,8 @@ func sendMessageBatch(ctx context.Context, c *call, in *sendBatchInput) (any, er
 	if err := checkEntries("SendMessageBatchRequestEntry", ids); err != nil {
 		return nil, err
 	}
-	if size > fsm.MaxMessageBytes {
-		return nil, withPrefix("BatchRequestTooLong", fmt.Sprintf("Batch requests cannot be longer than %d bytes. You have sent %d bytes.", fsm.MaxMessageBytes, size))
+	if size > limits.MaxMessageBytes {
+		return nil, withPrefix("BatchRequestTooLong", fmt.Sprintf("Batch requests cannot be longer than %d bytes. You have sent %d bytes.", limits.MaxMessageBytes, size))
 	}
 	out := &sendBatchOutput{}
 	var messages []*fsmpb.NewMessage

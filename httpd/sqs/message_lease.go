@@ -4,8 +4,10 @@ import (
 	"context"
 	"strings"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 type deleteInput struct {
@@ -75,7 +77,7 @@ func (c *call) delete(ctx context.Context, handles []string) ([]error, error) {
 		case errs[i] != nil || e.GetCode() == "":
 		case c.hasExpired(e):
 			errs[i] = c.expired(handles[i])
-		case e.Code == fsm.CodeMessageNotFound || e.Code == fsm.CodeReceiptSuperseded:
+		case e.Code == errcode.MessageNotFound || e.Code == errcode.ReceiptSuperseded:
 			// SQS reports success, too. The message is gone, or the handle is void.
 		default:
 			errs[i] = rejection(e, c)
@@ -86,7 +88,7 @@ func (c *call) delete(ctx context.Context, handles []string) ([]error, error) {
 
 // hasExpired reports whether a handle of a FIFO queue was rejected because its lease is over.
 func (c *call) hasExpired(e *fsmpb.Error) bool {
-	return isFIFO(c.queue) && (e.Code == fsm.CodeLeaseExpired || e.Code == fsm.CodeReceiptSuperseded || e.Code == fsm.CodeMessageNotLeased)
+	return isFIFO(c.queue) && (e.Code == errcode.LeaseExpired || e.Code == errcode.ReceiptSuperseded || e.Code == errcode.MessageNotLeased)
 }
 
 // expired returns the error for such a handle. SQS has another one for the entries of a batch.
@@ -99,7 +101,7 @@ func (c *call) expired(handle string) *Error {
 
 // receipts decodes receipt handles. An invalid one has an error and an empty receipt, which matches no message.
 func (c *call) receipts(handles []string) ([]*fsmpb.Receipt, []error) {
-	decoder := fsm.NewReceipts(c.ReceiptKey)
+	decoder := jobid.NewReceipts(c.ReceiptKey)
 	receipts, errs := make([]*fsmpb.Receipt, len(handles)), make([]error, len(handles))
 	for i, handle := range handles {
 		r, ok := decoder.Decode(handle)
@@ -178,7 +180,7 @@ func (c *call) changeVisibility(ctx context.Context, changes []visibilityChange)
 	receipts, errs := c.receipts(handles)
 	command := &fsmpb.ChangeVisibility{Queue: c.queue}
 	for i, change := range changes {
-		seconds, err := change.Timeout.between("VisibilityTimeout", 0, int64(fsm.MaxVisibilityTimeout.Seconds()), 0, "VisibilityTimeout must be an integer between 0 and 43200.")
+		seconds, err := change.Timeout.between("VisibilityTimeout", 0, int64(limits.MaxVisibilityTimeout.Seconds()), 0, "VisibilityTimeout must be an integer between 0 and 43200.")
 		if err != nil {
 			errs[i], receipts[i] = err, &fsmpb.Receipt{}
 		}
@@ -193,8 +195,8 @@ func (c *call) changeVisibility(ctx context.Context, changes []visibilityChange)
 		case errs[i] != nil || e.GetCode() == "":
 		case c.hasExpired(e):
 			errs[i] = c.expired(handles[i])
-		case e.Code == fsm.CodeMessageNotLeased: // a late heartbeat is no error in SQS
-		case e.Code == fsm.CodeReceiptInvalid:
+		case e.Code == errcode.MessageNotLeased: // a late heartbeat is no error in SQS
+		case e.Code == errcode.ReceiptInvalid:
 			errs[i] = rejection(e, c)
 		default:
 			errs[i] = invalidValue(handles[i], "ReceiptHandle", "Message does not exist or is not available for visibility timeout change.")

@@ -10,8 +10,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 type receiveInput struct {
@@ -44,11 +45,11 @@ func receiveMessage(ctx context.Context, c *call, in *receiveInput) (any, error)
 	if err != nil {
 		return nil, err
 	}
-	visibility, err := in.Visibility.between("VisibilityTimeout", 0, int64(fsm.MaxVisibilityTimeout.Seconds()), 0, "Must be between 0 and 43200, if provided.")
+	visibility, err := in.Visibility.between("VisibilityTimeout", 0, int64(limits.MaxVisibilityTimeout.Seconds()), 0, "Must be between 0 and 43200, if provided.")
 	if err != nil {
 		return nil, err
 	}
-	wait, err := in.Wait.between("WaitTimeSeconds", 0, int64(fsm.MaxWait.Seconds()), -1, "Must be >= 0 and <= 20, if provided.")
+	wait, err := in.Wait.between("WaitTimeSeconds", 0, int64(limits.MaxWait.Seconds()), -1, "Must be >= 0 and <= 20, if provided.")
 	if err != nil {
 		return nil, err
 	}
@@ -65,7 +66,7 @@ func receiveMessage(ctx context.Context, c *call, in *receiveInput) (any, error)
 	if err != nil {
 		return nil, err
 	}
-	out, encoder := &receiveOutput{}, fsm.NewReceipts(c.ReceiptKey)
+	out, encoder := &receiveOutput{}, jobid.NewReceipts(c.ReceiptKey)
 	for _, d := range received.GetDeliveries() {
 		if d.GetMessage() == nil { // deleted in the meantime
 			continue
@@ -84,10 +85,10 @@ func receiveMessage(ctx context.Context, c *call, in *receiveInput) (any, error)
 func (c *call) received(d *fsmpb.Delivery, system, attributes []string) (receivedMessage, error) {
 	content := &fsmpb.Content{}
 	if err := content.UnmarshalVT(d.GetMessage().GetContent()); err != nil {
-		return receivedMessage{}, fmt.Errorf("decode message %s: %w", fsm.MessageID(d.GetNumber()), err)
+		return receivedMessage{}, fmt.Errorf("decode message %s: %w", jobid.Format(d.GetNumber()), err)
 	}
 	body := c.protocol.readable(content.Body) // the sums must fit what the client gets
-	m := receivedMessage{ID: fsm.MessageID(d.GetNumber()), MD5: md5OfText(body), Body: body}
+	m := receivedMessage{ID: jobid.Format(d.GetNumber()), MD5: md5OfText(body), Body: body}
 	trace := content.TraceHeader
 	for _, a := range content.Attributes {
 		if a.Name == traceAttribute {
@@ -127,7 +128,7 @@ func (c *call) systemAttributes(d *fsmpb.Delivery, trace string, names []string)
 		add("SequenceNumber", sequenceNumber(d.GetNumber()))
 	}
 	if isFIFO(c.queue) && d.GetSource() != "" { // dead letters of several queues can have the same key
-		add("MessageDeduplicationId", fsm.MessageID(d.GetNumber()))
+		add("MessageDeduplicationId", jobid.Format(d.GetNumber()))
 	}
 	if d.GetSource() != "" {
 		add("DeadLetterQueueSourceArn", c.arn(d.GetSource()))

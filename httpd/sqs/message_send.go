@@ -9,6 +9,8 @@ import (
 
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // maxDelay is the longest DelaySeconds of SQS.
@@ -69,7 +71,7 @@ func (m *newMessage) encode(c *call) (*fsmpb.NewMessage, error) {
 		return nil, err
 	}
 	content := &fsmpb.Content{Body: m.Body, Attributes: attributes}
-	if trace := system[traceHeader].StringValue; trace != nil && len(*trace) <= fsm.MaxTraceHeaderBytes {
+	if trace := system[traceHeader].StringValue; trace != nil && len(*trace) <= limits.MaxTraceHeaderBytes {
 		content.TraceHeader = *trace
 		content.Attributes = slices.DeleteFunc(attributes, func(a *fsmpb.Attribute) bool { return a.Name == traceAttribute })
 	}
@@ -96,7 +98,7 @@ func label(parameter string, text *string) (string, error) {
 	if text == nil {
 		return "", nil
 	}
-	valid := len(*text) > 0 && len(*text) <= fsm.MaxGroupBytes
+	valid := len(*text) > 0 && len(*text) <= limits.MaxGroupBytes
 	for i := range len(*text) {
 		valid = valid && (*text)[i] > ' ' && (*text)[i] <= '~'
 	}
@@ -137,7 +139,7 @@ type sentMessage struct {
 
 func (c *call) sent(m *newMessage, number uint64) sentMessage {
 	out := sentMessage{
-		ID: fsm.MessageID(number), MD5: md5OfText(m.Body), MD5OfAttributes: md5OfAttributes(m.Attributes), MD5OfSystem: md5OfAttributes(m.System),
+		ID: jobid.Format(number), MD5: md5OfText(m.Body), MD5OfAttributes: md5OfAttributes(m.Attributes), MD5OfSystem: md5OfAttributes(m.System),
 	}
 	if isFIFO(c.queue) {
 		out.SequenceOfNumber = sequenceNumber(number)
@@ -156,8 +158,8 @@ type sendMessageInput struct {
 }
 
 func sendMessage(ctx context.Context, c *call, in *sendMessageInput) (any, error) {
-	if in.size() > fsm.MaxMessageBytes {
-		return nil, tooLong(fsm.MaxMessageBytes)
+	if in.size() > limits.MaxMessageBytes {
+		return nil, tooLong(limits.MaxMessageBytes)
 	}
 	m, err := in.encode(c)
 	if err != nil {

@@ -7,8 +7,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 const maxMovesPerSecond = 500
@@ -39,7 +40,7 @@ func startMessageMoveTask(ctx context.Context, c *call, in *startMoveInput) (any
 	}
 	source := queueOfARN(in.Source)
 	if _, err := c.read(ctx, source); err != nil {
-		if fsm.HasCode(err, fsm.CodeQueueNotFound) {
+		if errcode.Has(err, errcode.QueueNotFound) {
 			return nil, resourceNotFound("The resource that you specified for the SourceArn parameter doesn't exist.")
 		}
 		return nil, err
@@ -56,11 +57,11 @@ func startMessageMoveTask(ctx context.Context, c *call, in *startMoveInput) (any
 		Return: &fsmpb.MessageReturn{Queue: queueOfARN(in.Destination)}, PerSecond: uint32(perSecond), MustMove: true,
 	}}})
 	switch {
-	case fsm.HasCode(err, fsm.CodeTaskRunning):
+	case errcode.Has(err, errcode.TaskRunning):
 		return nil, invalidParameter("There is already a task running. Only one active task is allowed for a source queue arn at a given time.")
 	case isOtherOrder(err):
 		return nil, invalidParameter("The source queue and destination queue must be of the same queue type.")
-	case err != nil && in.Destination != "" && fsm.HasCode(err, fsm.CodeQueueNotFound):
+	case err != nil && in.Destination != "" && errcode.Has(err, errcode.QueueNotFound):
 		return nil, resourceNotFound("The resource that you specified for the DestinationArn parameter doesn't exist.")
 	case err != nil:
 		return nil, err
@@ -69,8 +70,8 @@ func startMessageMoveTask(ctx context.Context, c *call, in *startMoveInput) (any
 }
 
 func isOtherOrder(err error) bool {
-	e, ok := errors.AsType[*fsm.Error](err)
-	return ok && e.Code == fsm.CodeOtherOrder
+	e, ok := errors.AsType[*errcode.Error](err)
+	return ok && e.Code == errcode.OtherOrder
 }
 
 // taskHandle returns the handle of a task.
@@ -105,7 +106,7 @@ func cancelMessageMoveTask(ctx context.Context, c *call, in *cancelMoveInput) (a
 		return nil, invalidParameter("Value for parameter TaskHandle is invalid.")
 	}
 	result, err := c.Caller.Propose(ctx, &fsmpb.Command{Op: &fsmpb.Command_CancelTask{CancelTask: &fsmpb.CancelTask{Id: id}}})
-	if fsm.HasCode(err, fsm.CodeTaskNotFound) {
+	if errcode.Has(err, errcode.TaskNotFound) {
 		return nil, resourceNotFound("Task does not exist.")
 	}
 	return cancelMoveOutput{result.GetTask().GetDone()}, err
@@ -143,12 +144,12 @@ func listMessageMoveTasks(ctx context.Context, c *call, in *listMovesInput) (any
 	}
 	queue := queueOfARN(in.Source)
 	if _, err := c.read(ctx, queue); err != nil {
-		if fsm.HasCode(err, fsm.CodeQueueNotFound) {
+		if errcode.Has(err, errcode.QueueNotFound) {
 			return nil, resourceNotFound("The resource that you specified for the SourceArn parameter doesn't exist.")
 		}
 		return nil, err
 	}
-	result, err := c.Caller.Read(ctx, &fsmpb.Query{Op: &fsmpb.Query_ListTasks{ListTasks: &fsmpb.ListTasks{Queue: queue, Limit: fsm.MaxTasks}}})
+	result, err := c.Caller.Read(ctx, &fsmpb.Query{Op: &fsmpb.Query_ListTasks{ListTasks: &fsmpb.ListTasks{Queue: queue, Limit: limits.MaxTasks}}})
 	if err != nil {
 		return nil, err
 	}
@@ -183,7 +184,7 @@ func (c *call) moveTask(t *fsmpb.Task) moveTask {
 
 // failureReason returns why a task has failed. SQS reports the code of an error.
 func (c *call) failureReason(e *fsmpb.Error) string {
-	if e.GetCode() == fsm.CodeNoSource {
+	if e.GetCode() == errcode.NoSource {
 		return "CouldNotDetermineMessageSource"
 	}
 	return rejection(e, c).code()

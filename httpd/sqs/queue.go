@@ -10,8 +10,10 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/access"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 const (
@@ -76,7 +78,7 @@ func createQueue(ctx context.Context, c *call, in *createQueueInput) (any, error
 		return nil, missingParameter("QueueName")
 	}
 	switch fifo := strings.EqualFold(in.Attributes["FifoQueue"], "true"); {
-	case !queueName.MatchString(strings.TrimSuffix(in.Name, fifoSuffix)), len(in.Name) > fsm.MaxQueueNameBytes, isFIFO(in.Name) && !fifo:
+	case !queueName.MatchString(strings.TrimSuffix(in.Name, fifoSuffix)), len(in.Name) > limits.MaxQueueNameBytes, isFIFO(in.Name) && !fifo:
 		return nil, invalidParameter("Can only include alphanumeric characters, hyphens, or underscores. 1 to 80 in length")
 	case fifo && !isFIFO(in.Name):
 		return nil, invalidParameter("The name of a FIFO queue can only include alphanumeric characters, hyphens, or underscores, must end with .fifo suffix and be 1 to 80 in length.")
@@ -87,7 +89,7 @@ func createQueue(ctx context.Context, c *call, in *createQueueInput) (any, error
 		return nil, err
 	}
 	_, err = c.Caller.Propose(ctx, &fsmpb.Command{Op: &fsmpb.Command_CreateQueue{CreateQueue: &fsmpb.CreateQueue{Name: in.Name, Settings: settings}}})
-	if fsm.HasCode(err, fsm.CodeQueueExists) {
+	if errcode.Has(err, errcode.QueueExists) {
 		err = c.compareAttributes(ctx, in, settings)
 	}
 	if err != nil {
@@ -102,7 +104,7 @@ func (c *call) compareAttributes(ctx context.Context, in *createQueueInput, want
 	if err != nil {
 		return err
 	}
-	if err := fsm.RefusalToAdopt(q); err != nil {
+	if err := access.RefusalToAdopt(q); err != nil {
 		return err
 	}
 	has, wants := c.attributes(q), c.attributes(&fsmpb.QueueInfo{Name: in.Name, Settings: wanted})

@@ -12,14 +12,14 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/setting"
 )
 
 // settingAttribute is an attribute that is a setting of the queue.
 type settingAttribute struct {
 	name     string
-	setting  string // in fsm.QueueSettings
+	setting  string // in setting.All
 	min, max int64
 	fallback string // value of a new queue
 	yes, no  string // the values of a switch; empty: it is a number
@@ -86,13 +86,13 @@ func (a settingAttribute) set(m proto.Message, value string) error {
 	case a.yes != "", err != nil, n < a.min, n > a.max:
 		return invalidAttribute(a.name, "")
 	}
-	fsm.QueueSettingOf(a.setting).Put(m, n)
+	setting.Named(a.setting).Put(m, n)
 	return nil
 }
 
 // value returns the attribute of a queue.
 func (a settingAttribute) value(settings *fsmpb.QueueSettings) string {
-	n := fsm.QueueSettingOf(a.setting).Of(settings)
+	n := setting.Named(a.setting).Of(settings)
 	switch {
 	case a.yes != "" && n != 0:
 		return a.yes
@@ -111,7 +111,7 @@ func (c *call) newSettings(ctx context.Context, in *createQueueInput) (*fsmpb.Qu
 		return nil, err
 	}
 	settings := &fsmpb.QueueSettings{}
-	for _, s := range fsm.QueueSettings {
+	for _, s := range setting.All {
 		s.Put(settings, s.Default)
 	}
 	for _, a := range settingAttributes {

@@ -6,18 +6,18 @@ import (
 	"slices"
 	"unicode/utf8"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // tagsOf validates tags and sorts them. SQS counts their characters. The state machine limits their number and their bytes.
 func tagsOf(tags map[string]string) (out []*fsmpb.Tag, err error) {
 	for _, name := range slices.Sorted(maps.Keys(tags)) {
-		if name == "" || utf8.RuneCountInString(name) > fsm.MaxTagNameBytes {
-			return nil, invalidParameter("Tag keys must be between 1 and %d characters in length.", fsm.MaxTagNameBytes)
+		if name == "" || utf8.RuneCountInString(name) > limits.MaxTagNameBytes {
+			return nil, invalidParameter("Tag keys must be between 1 and %d characters in length.", limits.MaxTagNameBytes)
 		}
-		if utf8.RuneCountInString(tags[name]) > fsm.MaxTagValueBytes {
-			return nil, invalidParameter("Tag values must be between 0 and %d characters in length.", fsm.MaxTagValueBytes)
+		if utf8.RuneCountInString(tags[name]) > limits.MaxTagValueBytes {
+			return nil, invalidParameter("Tag values must be between 0 and %d characters in length.", limits.MaxTagValueBytes)
 		}
 		out = append(out, &fsmpb.Tag{Name: name, Value: tags[name]})
 	}

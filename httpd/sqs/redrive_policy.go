@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -42,7 +42,7 @@ func (c *call) setRedrivePolicy(ctx context.Context, value string, update *fsmpb
 	}
 	target := queueOfARN(policy.Target)
 	q, err := c.read(ctx, target)
-	switch missing := fsm.HasCode(err, fsm.CodeQueueNotFound); {
+	switch missing := errcode.Has(err, errcode.QueueNotFound); {
 	case missing && (!strings.Contains(policy.Target, ":") || strings.Contains(target, "/")): // a name or a URL
 		return invalid("Invalid value for deadLetterTargetArn.")
 	case missing:

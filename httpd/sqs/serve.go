@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -28,9 +28,9 @@ type Request struct {
 	Address    string // of queue URLs: scheme and host, as the client sees them
 	Region     string // of the signature; empty: none
 	Caller     Caller
-	ReceiptKey []byte                                     // of receipt handles
-	Explain    func(*fsm.Error) (status int, text string) // as in the v1 API
-	Action     string                                     // set by Serve
+	ReceiptKey []byte                                         // of receipt handles
+	Explain    func(*errcode.Error) (status int, text string) // as in the v1 API
+	Action     string                                         // set by Serve
 }
 
 // Response is what the client gets.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 )
 
 // The sums come from recorded requests to Amazon SQS.
@@ -150,15 +150,15 @@ func TestErrorsOfTheNode(t *testing.T) {
 	for code, want := range map[string]int{"no_leader": 503, "overloaded": 503, "timeout": 503, "outcome_unknown": 503, "internal": 500, "forbidden": 403, "queue_full": 403} {
 		r := httptest.NewRequest(http.MethodPost, "/", nil)
 		r.Header.Set(TargetHeader, targetPrefix+"SendMessage")
-		if got := Fail(&Request{HTTP: r}, &fsm.Error{Code: code}); got.Status != want {
+		if got := Fail(&Request{HTTP: r}, &errcode.Error{Code: code}); got.Status != want {
 			t.Errorf("%s: %d %s, want %d", code, got.Status, got.Body, want)
 		}
 	}
 }
 
 func TestFullDisksAreNamed(t *testing.T) {
-	explain := func(*fsm.Error) (int, string) { return http.StatusInsufficientStorage, "The disks are full." }
-	got := Fail(&Request{HTTP: httptest.NewRequest(http.MethodPost, "/", nil), Explain: explain}, &fsm.Error{Code: "disk_low"})
+	explain := func(*errcode.Error) (int, string) { return http.StatusInsufficientStorage, "The disks are full." }
+	got := Fail(&Request{HTTP: httptest.NewRequest(http.MethodPost, "/", nil), Explain: explain}, &errcode.Error{Code: "disk_low"})
 	if got.Status != 503 || !strings.Contains(string(got.Body), "The disks are full.") {
 		t.Errorf("%d %s", got.Status, got.Body)
 	}

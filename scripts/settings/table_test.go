@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/httpd/plan"
 )
 
@@ -16,14 +16,14 @@ func TestSettingsAgreeWithSharedLimits(t *testing.T) {
 	}
 	named := table.All.Named
 	for name, want := range map[string]struct{ least, max float64 }{
-		"visibility_timeout":   {max: fsm.MaxVisibilityTimeout.Seconds()},
-		"wait_time":            {max: fsm.MaxWait.Seconds()},
-		"max_message_bytes":    {max: fsm.MaxMessageBytes},
-		"max_leased":           {max: fsm.MaxLeasesPerQueue},
-		"max_leased_per_group": {max: fsm.MaxLeasesPerQueue},
-		"keep_finished":        {max: fsm.MaxKeep.Seconds()},
-		"retention":            {least: fsm.MinRetention.Seconds(), max: fsm.MaxDelay.Seconds()},
-		"delete_when_idle":     {least: fsm.MinIdle.Seconds()},
+		"visibility_timeout":   {max: limits.MaxVisibilityTimeout.Seconds()},
+		"wait_time":            {max: limits.MaxWait.Seconds()},
+		"max_message_bytes":    {max: limits.MaxMessageBytes},
+		"max_leased":           {max: limits.MaxLeasesPerQueue},
+		"max_leased_per_group": {max: limits.MaxLeasesPerQueue},
+		"keep_finished":        {max: limits.MaxKeep.Seconds()},
+		"retention":            {least: limits.MinRetention.Seconds(), max: limits.MaxDelay.Seconds()},
+		"delete_when_idle":     {least: limits.MinIdle.Seconds()},
 	} {
 		if got := named(name).Least; got != int64(want.least) {
 			t.Errorf("%s: least is %d, but fsm/limits/limits.go has %.0f", name, got, want.least)

@@ -18,6 +18,7 @@ import (
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/release"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
@@ -270,7 +271,7 @@ func (c *cluster) checkByteCounts() {
 		return err
 	}))
 	order := get(api.Queue(t.Context(), stockPrefix+"flushed-order"))(t)
-	if least := order.MessageCount * fsm.JobOverhead; least == 0 || order.Bytes < least {
+	if least := order.MessageCount * limits.JobOverhead; least == 0 || order.Bytes < least {
 		t.Errorf("%s has %d jobs, but %d bytes", order.Name, order.MessageCount, order.Bytes)
 	}
 	backup := get(os.Create(filepath.Join(t.TempDir(), recordedBackup)))(t)

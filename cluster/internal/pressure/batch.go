@@ -5,14 +5,14 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
 // The writes of a batch can come from different jobs. A rejected step must not take the lease
 // renewal or the delete of another job with it, so the node proposes the rest of the batch.
 
-func diskLow() *fsmpb.Error { return &fsmpb.Error{Code: fsm.CodeDiskLow} }
+func diskLow() *fsmpb.Error { return &fsmpb.Error{Code: errcode.DiskLow} }
 
 // Command returns a batch without its rejected items.
 func (r Rejections) Command(batch *fsmpb.Command) *fsmpb.Command {

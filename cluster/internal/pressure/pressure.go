@@ -7,8 +7,8 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // Stage says how little of the disk reserve is left.
@@ -59,7 +59,7 @@ func ofNewJobs(queue string, jobs, bytes int) Write {
 	if bytes > jobs*smallJobBytes {
 		return Write{Queue: queue, RejectedFrom: NoNewJobs}
 	}
-	return Write{Queue: queue, RejectedFrom: NoOutput, JobBytes: bytes + jobs*fsm.JobOverhead}
+	return Write{Queue: queue, RejectedFrom: NoOutput, JobBytes: bytes + jobs*limits.JobOverhead}
 }
 
 // ofSend treats messages like follow-up jobs if all of them continue jobs of the same queue.

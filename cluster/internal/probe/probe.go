@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -39,7 +40,7 @@ func (p *Prober) Propose(ctx context.Context, c *fsmpb.Command, propose ProposeF
 		}
 	}
 	result, err := propose(ctx, first)
-	if result.GetSend().GetError().GetCode() == fsm.CodeNeedsContent {
+	if result.GetSend().GetError().GetCode() == errcode.NeedsContent {
 		result, err = propose(ctx, c)
 	}
 	if hasLastingError(result) {
@@ -92,7 +93,7 @@ func (p *Prober) Shorten(by *fsmpb.Principal, parts []*fsmpb.Part) []*fsmpb.Part
 }
 
 // ObservePart learns from the results of a part, or from the error of its whole command.
-func (p *Prober) ObservePart(by *fsmpb.Principal, part *fsmpb.Part, results []*fsmpb.OperationResult, err *fsm.Error) {
+func (p *Prober) ObservePart(by *fsmpb.Principal, part *fsmpb.Part, results []*fsmpb.OperationResult, err *errcode.Error) {
 	type outcome struct{ queue, code string }
 	var last outcome
 	for i, o := range part.Operations {

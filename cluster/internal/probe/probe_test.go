@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -20,7 +20,7 @@ func commandsOf(p *Prober, apiKey, queue string, bytes int, code string) (comman
 		} else {
 			commands += "p"
 			if code == "" {
-				sent.Error.Code = fsm.CodeNeedsContent
+				sent.Error.Code = errcode.NeedsContent
 			}
 		}
 		return &fsmpb.Result{Value: &fsmpb.Result_Send{Send: sent}}, nil
@@ -35,9 +35,9 @@ func TestOnlyRejectedCallersProbe(t *testing.T) {
 		bytes         int
 		code, want    string
 	}{
-		{"ads", "q", 2_000, fsm.CodeForbidden, "w"},
-		{"ads", "q", 2_000, fsm.CodeQueueFull, "p"},
-		{"ads", "q", 500, fsm.CodeQueueFull, "w"},
+		{"ads", "q", 2_000, errcode.Forbidden, "w"},
+		{"ads", "q", 2_000, errcode.QueueFull, "p"},
+		{"ads", "q", 500, errcode.QueueFull, "w"},
 		{"ads", "other", 2_000, "", "w"},
 		{"billing", "q", 2_000, "", "w"},
 		{"ads", "q", 2_000, "", "pw"},

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -20,8 +20,8 @@ const (
 // isLasting reports whether the next send will probably get the same error.
 func isLasting(code string) bool {
 	switch code {
-	case fsm.CodeQueueFull, fsm.CodeSubscriberFull, fsm.CodeQueueNotFound, fsm.CodeForbidden,
-		fsm.CodeUnauthenticated, fsm.CodeAPIKeyInvalid, fsm.CodeNoRule:
+	case errcode.QueueFull, errcode.SubscriberFull, errcode.QueueNotFound, errcode.Forbidden,
+		errcode.Unauthenticated, errcode.APIKeyInvalid, errcode.NoRule:
 		return true
 	}
 	return false

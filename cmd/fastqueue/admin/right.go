@@ -15,7 +15,7 @@ import (
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/rights"
 )
 
 const rightsHelp = `A right is one of these texts. Put it in quotes, because the shell replaces *:
@@ -154,9 +154,9 @@ ACTION is look, send, receive or manage with a queue, or backup or admin.`,
 
 // rightFor returns the first right of a list that includes another one, or nothing.
 func rightFor(can []string, wanted string) string {
-	want, _ := fsm.ParseRight(wanted)
+	want, _ := rights.Parse(wanted)
 	for _, text := range can {
-		if r, ok := fsm.ParseRight(text); ok && fsm.Includes(r, want.Verb, want.Pattern) {
+		if r, ok := rights.Parse(text); ok && rights.Includes(r, want.Verb, want.Pattern) {
 			return text
 		}
 	}
@@ -189,7 +189,7 @@ func (f *canFlag) addFlag(flags *pflag.FlagSet) {
 // checkRights returns an error for the first text that is not a right.
 func checkRights(can []string) error {
 	for _, text := range can {
-		if _, ok := fsm.ParseRight(text); !ok {
+		if _, ok := rights.Parse(text); !ok {
 			return cli.Usage(fmt.Errorf("%s; %q explains the rights", rightProblem(text), "fastqueue auth rights --help"))
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/node"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/access"
 )
 
 const (
@@ -62,7 +62,7 @@ func (d *devCluster) storeKey(ctx context.Context, api *client.Client) error {
 			filepath.Join(d.dataDir, keyFile))
 	}
 	for k, err := range admin.New(api).APIKeys(ctx, "") {
-		if err != nil || k.Fingerprint == fsm.KeyFingerprint(hash) {
+		if err != nil || k.Fingerprint == access.KeyFingerprint(hash) {
 			return err
 		}
 	}

@@ -16,7 +16,8 @@ import (
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/job"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/internal/input"
 )
 
@@ -81,8 +82,8 @@ func (o *findOptions) validate(f *pflag.FlagSet, args []string) (err error) {
 		return cmp.Or(o.prefix.check(f), o.max.Check())
 	case searchFlag != "":
 		return fmt.Errorf("--%s has no effect with a key or an ID: use one of them", searchFlag)
-	case !input.IsLabel(args[0], fsm.MaxKeyBytes):
-		return fmt.Errorf("%q is not a key: use 1 to %d bytes of printable UTF-8", args[0], fsm.MaxKeyBytes)
+	case !input.IsLabel(args[0], limits.MaxKeyBytes):
+		return fmt.Errorf("%q is not a key: use 1 to %d bytes of printable UTF-8", args[0], limits.MaxKeyBytes)
 	}
 	return nil
 }
@@ -99,7 +100,7 @@ func (o *findOptions) listNamed(c *cobra.Command, api *client.Client, name strin
 // find returns the jobs that have a text as their key or ID, in the order of their queues.
 func find(c *cobra.Command, api *client.Client, text, group string) ([]client.Peeked, error) {
 	jobs, err := cli.Collect(api.Find(c.Context(), client.ByKey(text).InGroup(group)))
-	if _, isID := fsm.ParseMessageID(text); err != nil || !isID {
+	if _, isID := jobid.Parse(text); err != nil || !isID {
 		return jobs, err
 	}
 	byID, err := cli.Collect(api.Find(c.Context(), client.ByID(text)))

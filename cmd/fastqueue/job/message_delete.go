@@ -12,8 +12,8 @@ import (
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/task"
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/query"
 )
 
 // deleteOptions are the flags of the delete command.
@@ -93,7 +93,7 @@ func (o *deleteOptions) deleteAll(c *cobra.Command, api *client.Client, queue st
 }
 
 // printSpared tells how many messages a peek with the filter shows, although a delete or stop leaves them
-// (see fsm.FailuresMatch). It counts for up to five seconds, and only if the caller may peek.
+// (see query.FailuresMatch). It counts for up to five seconds, and only if the caller may peek.
 func printSpared(c *cobra.Command, api *client.Client, queue string, f client.Filter, action string) {
 	if f.Error == "" {
 		return
@@ -106,7 +106,7 @@ func printSpared(c *cobra.Command, api *client.Client, queue string, f client.Fi
 			bound = "at least "
 		} else if n := len(m.Failures); n > 0 {
 			newest := []*fsmpb.Failure{{Error: m.Failures[n-1].Error}}
-			if !fsm.FailuresMatch(newest, f.Error, true) {
+			if !query.FailuresMatch(newest, f.Error, true) {
 				spared++
 			}
 		}

@@ -13,7 +13,8 @@ import (
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/internal/input"
 )
 
@@ -178,7 +179,7 @@ func (o *keyFlag) check(f *pflag.FlagSet, arguments []string, shared string) (na
 	case len(arguments) > 0:
 		return true, errors.New("--key has no effect with IDs or handles: use one of them")
 	}
-	return true, cmp.Or(checkName(f, "key", o.key, fsm.MaxKeyBytes), checkName(f, "group", f.Lookup("group").Value.String(), fsm.MaxGroupBytes))
+	return true, cmp.Or(checkName(f, "key", o.key, limits.MaxKeyBytes), checkName(f, "group", f.Lookup("group").Value.String(), limits.MaxGroupBytes))
 }
 
 // rejectBulkFlags returns an error for a flag that selects many messages, except for shared and
@@ -211,9 +212,9 @@ func (o *keyFlag) named(arguments []string, group string) (names []string, messa
 // checkMessages returns an error for an argument that is neither the ID nor the receipt handle of a message.
 func checkMessages(arguments []string) error {
 	for _, a := range arguments {
-		if !isMessageID(a) && len(a) != fsm.ReceiptHandleBytes {
+		if !isMessageID(a) && len(a) != jobid.ReceiptHandleBytes {
 			return fmt.Errorf("%q is not a message: use an ID from \"fastqueue peek\", such as 2f, or a receipt handle from \"fastqueue receive\", "+
-				"which has %d characters; --key names a message by its key", a, fsm.ReceiptHandleBytes)
+				"which has %d characters; --key names a message by its key", a, jobid.ReceiptHandleBytes)
 		}
 	}
 	return nil
@@ -228,6 +229,6 @@ func refOf(argument string) client.Ref {
 }
 
 func isMessageID(argument string) bool {
-	_, ok := fsm.ParseMessageID(argument)
+	_, ok := jobid.Parse(argument)
 	return ok
 }

@@ -9,7 +9,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/internal/input"
 )
 
@@ -36,23 +36,23 @@ func (o *MessageFlags) Add(f *pflag.FlagSet) {
 func (o *MessageFlags) addWithoutKey(f *pflag.FlagSet) {
 	f.StringArrayVar(&o.attributes, "attribute", nil, "attribute of the messages, as NAME=VALUE; can be given several times")
 	f.Var(&o.delay, "delay", "time until the messages are ready, at most 3650d; by default, the delay of the queue")
-	f.IntVar(&o.priority, "priority", 0, fmt.Sprintf("%d to %d; messages with a higher priority are delivered first", -fsm.MaxPriority, fsm.MaxPriority))
+	f.IntVar(&o.priority, "priority", 0, fmt.Sprintf("%d to %d; messages with a higher priority are delivered first", -limits.MaxPriority, limits.MaxPriority))
 	f.StringVar(&o.group, "group", "", "customer, order or import to which the messages belong; groups share the workers fairly, and a FIFO queue delivers each in order")
 	f.Var(&o.keep, "keep", "how long the jobs stay with their results after their end, at most 30d; by default, --keep-finished of the queue")
 }
 
 // Put sets the fields of a message whose flags were given.
 func (o *MessageFlags) Put(f *pflag.FlagSet, m *client.Message) error {
-	if o.priority < -fsm.MaxPriority || o.priority > fsm.MaxPriority {
-		return fmt.Errorf("--priority %d: use %d to %d", o.priority, -fsm.MaxPriority, fsm.MaxPriority)
+	if o.priority < -limits.MaxPriority || o.priority > limits.MaxPriority {
+		return fmt.Errorf("--priority %d: use %d to %d", o.priority, -limits.MaxPriority, limits.MaxPriority)
 	}
-	if o.delay.Value > fsm.MaxDelay {
-		return fmt.Errorf("--delay %s: use at most %s", cli.ShownSeconds(o.delay.Seconds()), cli.ShownSeconds(int64(fsm.MaxDelay.Seconds())))
+	if o.delay.Value > limits.MaxDelay {
+		return fmt.Errorf("--delay %s: use at most %s", cli.ShownSeconds(o.delay.Seconds()), cli.ShownSeconds(int64(limits.MaxDelay.Seconds())))
 	}
-	if o.keep.Value > fsm.MaxKeep {
-		return fmt.Errorf("--keep %s: use at most %s", cli.ShownSeconds(o.keep.Seconds()), cli.ShownSeconds(int64(fsm.MaxKeep.Seconds())))
+	if o.keep.Value > limits.MaxKeep {
+		return fmt.Errorf("--keep %s: use at most %s", cli.ShownSeconds(o.keep.Seconds()), cli.ShownSeconds(int64(limits.MaxKeep.Seconds())))
 	}
-	if err := cmp.Or(checkName(f, "group", o.group, fsm.MaxGroupBytes), checkName(f, "key", o.key, fsm.MaxKeyBytes)); err != nil {
+	if err := cmp.Or(checkName(f, "group", o.group, limits.MaxGroupBytes), checkName(f, "key", o.key, limits.MaxKeyBytes)); err != nil {
 		return err
 	}
 	attributes, err := parseAttributes(o.attributes)

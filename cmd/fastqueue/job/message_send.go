@@ -19,7 +19,7 @@ import (
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/queue"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/internal/input"
 )
 
@@ -104,7 +104,7 @@ func NewSendCommand() *cobra.Command {
 func (o *sendOptions) send(c *cobra.Command, queue string, body []string) error {
 	template := client.Message{Set: o.set} // without its body
 	if err := cmp.Or(o.Put(c.Flags(), &template), o.putTime(c.Flags(), &template, time.Now()), o.checkKeys(), o.checkWait(c.Flags()),
-		checkName(c.Flags(), "set", o.set, fsm.MaxQueueNameBytes)); err != nil {
+		checkName(c.Flags(), "set", o.set, limits.MaxQueueNameBytes)); err != nil {
 		return cli.Usage(err)
 	}
 	source, err := o.source(c, body)
@@ -204,8 +204,8 @@ func (o *sendOptions) putTime(f *pflag.FlagSet, m *client.Message, now time.Time
 		return fmt.Errorf("--at %q: %w", o.at, err)
 	case at.Before(now.Add(-latestRetry)):
 		return fmt.Errorf("--at %q: %s is in the past: use a later time, or leave the flag out", o.at, at.Format(time.RFC3339))
-	case at.Sub(now) > fsm.MaxDelay:
-		return fmt.Errorf("--at %q: use a time within %s", o.at, cli.ShownSeconds(int64(fsm.MaxDelay.Seconds())))
+	case at.Sub(now) > limits.MaxDelay:
+		return fmt.Errorf("--at %q: use a time within %s", o.at, cli.ShownSeconds(int64(limits.MaxDelay.Seconds())))
 	}
 	m.ReadyAt, m.Delay = at, 0
 	return nil
@@ -235,7 +235,7 @@ func PrintID(w io.Writer, out *cli.Output, sent client.Sent) error {
 
 // checkKeys returns an error for keys that every node would reject, or that have no use.
 func (o *sendOptions) checkKeys() error {
-	longest := fsm.MaxIdempotencyKeyBytes
+	longest := limits.MaxIdempotencyKeyBytes
 	if o.lines {
 		longest -= len(".1000000000.10") // see keyOf
 	}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // SearchFlags are the filters of peek, for a search in all queues.
@@ -48,5 +48,5 @@ func (o *SearchFlags) FirstGiven(f *pflag.FlagSet, others ...string) string {
 
 // CheckGroup returns an error for a value of --group that no job can have.
 func CheckGroup(f *pflag.FlagSet, group string) error {
-	return checkName(f, "group", group, fsm.MaxGroupBytes)
+	return checkName(f, "group", group, limits.MaxGroupBytes)
 }

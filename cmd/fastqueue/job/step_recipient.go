@@ -9,7 +9,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // recipientFlags are the flags that the commands signal and stop share.
@@ -26,9 +26,9 @@ func (o *recipientFlags) add(f *pflag.FlagSet) {
 func (o *recipientFlags) check(f *pflag.FlagSet) error {
 	return cmp.Or(
 		checkVersion(f, true),
-		checkName(f, "key", o.key, fsm.MaxKeyBytes),
-		checkName(f, "group", o.group, fsm.MaxGroupBytes),
-		checkName(f, "idempotency-key", o.idempotencyKey, fsm.MaxIdempotencyKeyBytes))
+		checkName(f, "key", o.key, limits.MaxKeyBytes),
+		checkName(f, "group", o.group, limits.MaxGroupBytes),
+		checkName(f, "idempotency-key", o.idempotencyKey, limits.MaxIdempotencyKeyBytes))
 }
 
 // take returns the job that --key or else the first argument names, and the other arguments.

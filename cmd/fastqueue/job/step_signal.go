@@ -18,7 +18,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/internal/input"
 )
 
@@ -96,15 +96,15 @@ func (o *signalOptions) parse(c *cobra.Command, args []string) (err error) {
 	case len(args) == 0:
 		return errors.New("the name of the signal is missing: give it after the ID")
 	}
-	if o.name = args[0]; o.name == "" || len(o.name) > fsm.MaxStepNameBytes || !utf8.ValidString(o.name) {
-		return fmt.Errorf("%q is not the name of a signal: use 1 to %d bytes of UTF-8", o.name, fsm.MaxStepNameBytes)
+	if o.name = args[0]; o.name == "" || len(o.name) > limits.MaxStepNameBytes || !utf8.ValidString(o.name) {
+		return fmt.Errorf("%q is not the name of a signal: use 1 to %d bytes of UTF-8", o.name, limits.MaxStepNameBytes)
 	}
 	if len(args) == 1 {
 		return nil
 	}
 	text := args[1]
 	if text == "-" {
-		all, err := io.ReadAll(io.LimitReader(c.InOrStdin(), fsm.MaxStepBytes+1))
+		all, err := io.ReadAll(io.LimitReader(c.InOrStdin(), limits.MaxStepBytes+1))
 		if err != nil {
 			return fmt.Errorf("value: %w", err)
 		}
@@ -117,8 +117,8 @@ func (o *signalOptions) parse(c *cobra.Command, args []string) (err error) {
 // signalValue returns the JSON for a text, because the libraries parse the value of a signal.
 func signalValue(text string) (value string, isQuoted bool, err error) {
 	switch value = strings.TrimSpace(strings.TrimPrefix(text, input.ByteOrderMark)); {
-	case len(text) > fsm.MaxStepBytes:
-		return "", false, fmt.Errorf("the value is longer than %d bytes: store it elsewhere and send its address", fsm.MaxStepBytes)
+	case len(text) > limits.MaxStepBytes:
+		return "", false, fmt.Errorf("the value is longer than %d bytes: store it elsewhere and send its address", limits.MaxStepBytes)
 	case !utf8.ValidString(text):
 		return "", false, errors.New("the value is not UTF-8 text: encode it, for example with base64")
 	case value == "":

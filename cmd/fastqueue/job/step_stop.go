@@ -16,7 +16,7 @@ import (
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/task"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 const stopLong = `Stop a job so that its handler can clean up, and print the ID of the job.
@@ -76,7 +76,7 @@ func NewStopCommand() *cobra.Command {
 	})
 	o.add(c.Flags())
 	c.Flags().StringVar(&o.stop.Reason, "reason", "",
-		fmt.Sprintf("text that the handler gets with the stop; up to %d bytes", fsm.MaxStopReasonBytes))
+		fmt.Sprintf("text that the handler gets with the stop; up to %d bytes", limits.MaxStopReasonBytes))
 	c.Flags().BoolVar(&o.force, "force", false,
 		"stop a compensation, or roll back a job that is dead with commit_unknown; check first that its commit has had no effect")
 	c.Flags().BoolVar(&o.stop.BeforeCommit, "before-commit", false,
@@ -99,8 +99,8 @@ func (o *stopOptions) parse(f *pflag.FlagSet, ids []string) (err error) {
 		return err
 	}
 	switch {
-	case len(o.stop.Reason) > fsm.MaxStopReasonBytes || !utf8.ValidString(o.stop.Reason):
-		return fmt.Errorf("--reason: use up to %d bytes of UTF-8", fsm.MaxStopReasonBytes)
+	case len(o.stop.Reason) > limits.MaxStopReasonBytes || !utf8.ValidString(o.stop.Reason):
+		return fmt.Errorf("--reason: use up to %d bytes of UTF-8", limits.MaxStopReasonBytes)
 	case o.force && o.stop.BeforeCommit:
 		return errors.New("--force rolls back a job whose commit has begun, and --before-commit forbids that: " +
 			"use one of them")

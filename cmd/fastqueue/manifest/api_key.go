@@ -11,7 +11,8 @@ import (
 	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/client/admin"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/access"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/httpd"
 )
 
@@ -22,8 +23,8 @@ func apiKeyKind() *kind {
 		section: "api_keys", noun: "API key", adminOnly: true, parallel: 16,
 		fields: append([]field{
 			{name: "name", required: true, help: "The name of the key."},
-			{name: "can", form: rights, required: true, help: `The rights, such as "receive orders-*".`},
-			{name: "expires_in_days", form: number, max: fsm.MaxAPIKeyDays, initial: int64(0), help: "Days from the creation of the key. 0 means never."},
+			{name: "can", form: rightList, required: true, help: `The rights, such as "receive orders-*".`},
+			{name: "expires_in_days", form: number, max: limits.MaxAPIKeyDays, initial: int64(0), help: "Days from the creation of the key. 0 means never."},
 			{name: "sqs", form: toggle, initial: false, ownRule: true, help: "Whether the key has a credential for Amazon SQS clients. Without this field, a new key has none."},
 		}, secretFields("key", "the key itself")...),
 		list: listAPIKeys, check: checkAPIKey, plan: planAPIKey, prune: pruneAPIKey, export: exportAPIKey,
@@ -102,7 +103,7 @@ func (p *planner) checkKey(e *entry, key string, at position) (fingerprint strin
 			p.secrets[k.text("fingerprint")] = k.text("name")
 		}
 	}
-	fingerprint = fsm.KeyFingerprint(hash)
+	fingerprint = access.KeyFingerprint(hash)
 	if other := p.secrets[fingerprint]; other != "" && other != e.name {
 		p.problems.add(at, "the API key %s has the same secret as %s: each name needs its own", e.name, other)
 		return "", false
@@ -140,7 +141,7 @@ func planAPIKeyUpdate(p *planner, e *entry, have object) {
 	changes, lines := differences(apiKeys.fields, have, e.object)
 	if days := changes.number("expires_in_days"); days > 0 { // the API counts from now
 		days = daysBetween(time.Now(), timeIn(have, "created").Add(time.Duration(days)*day))
-		if changes["expires_in_days"] = min(days, fsm.MaxAPIKeyDays); days < 1 {
+		if changes["expires_in_days"] = min(days, limits.MaxAPIKeyDays); days < 1 {
 			p.problems.add(e.at("expires_in_days"), "the API key %s is already about as old as that, or older: give more days or a new secret", e.name)
 		}
 	}

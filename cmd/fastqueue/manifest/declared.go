@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/fastqueue/fastqueue/client"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/httpd/plan"
 )
@@ -47,12 +47,12 @@ func (p *planner) planDeclared() {
 	p.plan.Notes, p.changes = append(p.plan.Notes, planned.Notes...), map[*entry]object{}
 	for _, problem := range planned.Problems {
 		at := p.starts[queues]
-		if e := p.byName[kindOf(problem.Kind)][problem.Name]; e != nil && problem.Kind == plan.OfSchedule && problem.Code == fsm.CodeForbidden {
+		if e := p.byName[kindOf(problem.Kind)][problem.Name]; e != nil && problem.Kind == plan.OfSchedule && problem.Code == errcode.Forbidden {
 			at = e.at("queue")
 		} else if e != nil {
 			at = e.at(problem.Field)
 		}
-		if problem.Code != fsm.CodeForbidden || p.require(at, fsmpb.Verb_MANAGE, problem.Queue) {
+		if problem.Code != errcode.Forbidden || p.require(at, fsmpb.Verb_MANAGE, problem.Queue) {
 			p.problems.add(at, "%s", problem.Text)
 		}
 	}

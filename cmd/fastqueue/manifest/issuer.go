@@ -11,7 +11,8 @@ import (
 	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/client/admin"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/access"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/httpd"
 )
 
@@ -29,7 +30,7 @@ func issuerKind() *kind {
 			{name: "scopes", form: words, help: "What the console asks for, in addition to openid."},
 			{name: "rules", form: nestedList, required: true, help: "Which tokens get which rights.", fields: []field{
 				{name: "claims", form: labels, required: true, help: "Patterns by the name of a claim. All must match, and each can have one *."},
-				{name: "can", form: rights, required: true, help: `The rights, such as "receive orders-*" or "admin".`},
+				{name: "can", form: rightList, required: true, help: `The rights, such as "receive orders-*" or "admin".`},
 			}},
 		}, secretFields("client_secret", "the OAuth client secret of the console")...),
 		list: listIssuers, check: checkIssuer, plan: planIssuer, prune: pruneIssuer, export: exportIssuer,
@@ -76,8 +77,8 @@ func planIssuer(p *planner, e *entry) {
 	switch lines = append(lines, change...); {
 	case have == nil:
 		action, lines = "create", nil
-		if count := p.issuersBeforePruning(); count > fsm.MaxIssuers {
-			p.problems.add(p.starts[issuers], "the cluster would have %d issuers, and the limit is %d: delete others first", count, fsm.MaxIssuers)
+		if count := p.issuersBeforePruning(); count > limits.MaxIssuers {
+			p.problems.add(p.starts[issuers], "the cluster would have %d issuers, and the limit is %d: delete others first", count, limits.MaxIssuers)
 		}
 	case len(lines) == 0:
 		return
@@ -125,7 +126,7 @@ func (p *planner) clientSecret(e *entry, have object) (secret *string, lines []s
 	if err != nil {
 		p.problems.add(at, "the issuer %s needs its client secret, but %v", e.name, err)
 	}
-	if hash := sha256.Sum256([]byte(given)); fsm.KeyFingerprint(hash[:]) != stored {
+	if hash := sha256.Sum256([]byte(given)); access.KeyFingerprint(hash[:]) != stored {
 		lines = []string{"the client secret changes"}
 	}
 	return &given, lines

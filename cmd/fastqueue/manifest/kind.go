@@ -58,7 +58,7 @@ const (
 	size
 	sizeLimit // a size, or 0 for no limit
 	toggle
-	rights     // a list of texts, whose order does not matter
+	rightList     // a list of texts, whose order does not matter
 	words      // the same for texts that are no rights
 	labels     // texts by name
 	attributes // texts or nested values by name
@@ -193,7 +193,7 @@ func (f field) isInitial(o object) bool {
 // same reports whether a field means the same in two objects.
 func (f field) same(a, b object) bool {
 	switch f.form {
-	case rights, words:
+	case rightList, words:
 		sorted := func(o object) []string { return slices.Compact(slices.Sorted(slices.Values(o.list(f.name)))) }
 		return slices.Equal(sorted(a), sorted(b))
 	case nested:

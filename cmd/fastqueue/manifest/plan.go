@@ -12,8 +12,8 @@ import (
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/client/admin"
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/rights"
 )
 
 // Change is a difference between the file and the cluster.
@@ -59,14 +59,14 @@ func openCluster(ctx context.Context, api *client.Client) (*cluster, error) {
 	}
 	c := &cluster{api: api, caller: caller, lists: map[*kind][]object{}, live: map[*kind]map[string][]object{}}
 	for _, text := range caller.Can {
-		if right, ok := fsm.ParseRight(text); ok {
+		if right, ok := rights.Parse(text); ok {
 			c.can = append(c.can, right)
 		}
 	}
 	return c, nil
 }
 
-func (c *cluster) may(verb fsmpb.Verb, queue string) bool { return fsm.MayAllow(c.can, verb, queue) }
+func (c *cluster) may(verb fsmpb.Verb, queue string) bool { return rights.MayAllow(c.can, verb, queue) }
 
 func (c *cluster) mayRead(k *kind) bool { return !k.adminOnly || c.may(fsmpb.Verb_ADMIN, "") }
 
@@ -210,7 +210,7 @@ func (p *planner) noteOnce(sentence string) {
 func (p *planner) require(at position, verb fsmpb.Verb, queue string) bool {
 	if !p.may(verb, queue) {
 		p.problems.Denied = true
-		p.problems.add(at, "this needs the right %q, which the caller does not have", fsm.RightText(&fsmpb.Right{Verb: verb, Pattern: queue}))
+		p.problems.add(at, "this needs the right %q, which the caller does not have", rights.Text(&fsmpb.Right{Verb: verb, Pattern: queue}))
 	}
 	return p.may(verb, queue)
 }

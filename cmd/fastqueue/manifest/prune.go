@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/rights"
 )
 
 // The rights of the caller say which queues and schedules --prune covers. A reviewer has other rights than the caller
@@ -25,7 +25,7 @@ func (p *planner) isReviewer() bool {
 		named = append(named, e.text("queue"))
 	}
 	if len(named) == 0 {
-		return !fsm.ManagesAny(p.can)
+		return !rights.ManagesAny(p.can)
 	}
 	return !slices.ContainsFunc(named, func(name string) bool { return p.may(fsmpb.Verb_MANAGE, name) })
 }
@@ -48,7 +48,7 @@ func (p *planner) requireForPrune(name, queue string) bool {
 
 // noteUnpruned says what a caller with more rights may delete of the current kind.
 func (p *planner) noteUnpruned() {
-	if p.reviewer && !p.may(fsmpb.Verb_LOOK, fsm.AnyQueue) {
+	if p.reviewer && !p.may(fsmpb.Verb_LOOK, rights.AnyQueue) {
 		p.noteOnce("The caller does not see all queues, so --prune may delete more for another caller.")
 	}
 	if len(p.foreign) == 0 {

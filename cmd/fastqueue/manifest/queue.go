@@ -8,8 +8,9 @@ import (
 	"strings"
 
 	"github.com/fastqueue/fastqueue/client"
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
+	"github.com/fastqueue/fastqueue/fsm/setting"
 	"github.com/fastqueue/fastqueue/httpd"
 	"github.com/fastqueue/fastqueue/httpd/plan"
 )
@@ -23,7 +24,7 @@ func queueKind() *kind {
 
 func queueFields() []field {
 	fields := []field{{name: "name", required: true, help: "The name of the queue."}}
-	for _, s := range fsm.QueueSettings {
+	for _, s := range setting.All {
 		if s.Retired || s.Name == "delete_when_idle" { // a temporary queue belongs to its consumer
 			continue
 		}
@@ -37,7 +38,7 @@ func queueFields() []field {
 			f.form = size
 		}
 		if s.Name == "max_retry_delay" {
-			f.initialIn = func(q object) any { return fsm.DefaultMaxRetryDelay(q.number("retry_delay")) }
+			f.initialIn = func(q object) any { return setting.DefaultMaxRetryDelay(q.number("retry_delay")) }
 		}
 		fields = append(fields, f)
 	}
@@ -197,7 +198,7 @@ func (p *planner) checkDeathChain(e *entry) {
 			return
 		case slices.Contains(chain, next): // a circle of other queues, which report it
 			return
-		case len(chain) == fsm.MaxDeadLetterChain:
+		case len(chain) == limits.MaxDeadLetterChain:
 			p.problems.add(at, "the chain of %ss has more than %d queues", first.role, len(chain))
 			return
 		}

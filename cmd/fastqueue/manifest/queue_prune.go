@@ -6,7 +6,7 @@ import (
 	"regexp"
 
 	"github.com/fastqueue/fastqueue/client"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/httpd/plan"
 )
 
@@ -113,7 +113,7 @@ func pruneQueue(p *planner, q object) {
 			details = []string{fmt.Sprintf("with its finished jobs (%d)", n)}
 		}
 		wave := 0 // before its deathTarget, which must stay if a message arrives
-		for next := q; next != nil && wave >= -fsm.MaxDeadLetterChain; next = p.queueAfter(afterDeath(next).name) {
+		for next := q; next != nil && wave >= -limits.MaxDeadLetterChain; next = p.queueAfter(afterDeath(next).name) {
 			wave--
 		}
 		if q.on("topic") || q.on("limiter") {

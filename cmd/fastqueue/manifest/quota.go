@@ -10,7 +10,7 @@ import (
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/httpd"
 )
 
@@ -20,9 +20,9 @@ func quotaKind() *kind {
 		fields: []field{
 			{name: "prefix", required: true,
 				help: `The start of the names of its queues, such as "ads.". The longest prefix applies.`},
-			{name: "max_bytes", form: sizeLimit, max: fsm.MaxQuotaValue, initial: int64(0),
+			{name: "max_bytes", form: sizeLimit, max: limits.MaxQuotaValue, initial: int64(0),
 				help: "The size of all jobs, such as 5GiB. 0 means no limit."},
-			{name: "max_objects", form: number, max: fsm.MaxQuotaValue, initial: int64(0),
+			{name: "max_objects", form: number, max: limits.MaxQuotaValue, initial: int64(0),
 				help: "The number of queues, schedules and open sets. 0 means no limit."},
 			{name: "full", form: toggle, ownRule: true,
 				help: "Whether all sends of producers are rejected. If it is missing, it stays as it is."},

@@ -220,13 +220,13 @@ func (r *reader) value(e *entry, n *yaml.Node, path string, f field) any {
 			o[p.key.Value] = r.value(e, p.value, path+"."+p.key.Value, inner)
 		}
 		return o
-	case f.form == rights && n.Kind != yaml.SequenceNode:
+	case f.form == rightList && n.Kind != yaml.SequenceNode:
 		r.fail(n, "%s must be a list, such as [\"send emails\"]", f.name)
 		return nil
 	case (f.form == words || f.form == nestedList) && n.Kind != yaml.SequenceNode:
 		r.fail(n, "%s must be a list whose entries begin with \"- \", or [] for none", f.name)
 		return nil
-	case f.form == rights || f.form == words:
+	case f.form == rightList || f.form == words:
 		list, inner := []string{}, field{name: "a right"}
 		if f.form == words {
 			inner.name = "an entry of " + f.name

@@ -5,8 +5,9 @@ import (
 	"fmt"
 
 	"github.com/fastqueue/fastqueue/client"
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
+	"github.com/fastqueue/fastqueue/fsm/rights"
 	"github.com/fastqueue/fastqueue/httpd"
 	"github.com/fastqueue/fastqueue/httpd/plan"
 )
@@ -36,12 +37,12 @@ var messageFields = []field{
 		{name: "StringValue", free: true, help: "The value of a String or a Number."},
 		{name: "BinaryValue", free: true, help: "The value of a Binary, in base64."},
 	}},
-	{name: "DelaySeconds", form: seconds, max: int64(fsm.MaxDelay.Seconds()), help: "By default, the delay of the queue."},
-	{name: "Priority", form: number, min: -fsm.MaxPriority, max: fsm.MaxPriority, initial: int64(0), help: "Higher ones are delivered first."},
+	{name: "DelaySeconds", form: seconds, max: int64(limits.MaxDelay.Seconds()), help: "By default, the delay of the queue."},
+	{name: "Priority", form: number, min: -limits.MaxPriority, max: limits.MaxPriority, initial: int64(0), help: "Higher ones are delivered first."},
 	{name: "MessageGroupId", help: "The group of the message."},
 	{name: "MessageDeduplicationId", help: "The deduplication key of the message."},
 	{name: "IfExists", help: "ignore, replace, update, once or signal: what happens if a job with the key has not ended."},
-	{name: "KeepSeconds", form: seconds, max: int64(fsm.MaxKeep.Seconds()), help: "By default, keep_finished of the queue."},
+	{name: "KeepSeconds", form: seconds, max: int64(limits.MaxKeep.Seconds()), help: "By default, keep_finished of the queue."},
 }
 
 func checkSchedule(e *entry) error { return httpd.CheckSchedule(e.json(), nil) }
@@ -59,7 +60,7 @@ func checkPlannedSchedule(p *planner, e *entry) {
 // checkScheduleNames reports new schedules whose names are taken by schedules that the caller cannot see.
 func (p *planner) checkScheduleNames(ctx context.Context) error {
 	for _, e := range p.sections[schedules] {
-		if p.may(fsmpb.Verb_LOOK, fsm.AnyQueue) || p.find(schedules, e.name) != nil || !p.may(fsmpb.Verb_MANAGE, e.text("queue")) {
+		if p.may(fsmpb.Verb_LOOK, rights.AnyQueue) || p.find(schedules, e.name) != nil || !p.may(fsmpb.Verb_MANAGE, e.text("queue")) {
 			continue
 		}
 		switch err := p.api.CheckScheduleName(ctx, e.name); {

@@ -49,7 +49,7 @@ func (f field) schema(helps map[string]string) object {
 		return object{"type": []string{"integer", "string"}, "minimum": f.min, "maximum": f.max, "pattern": `^[0-9.]`}
 	case toggle:
 		return object{"type": "boolean"}
-	case rights:
+	case rightList:
 		return object{"type": "array", "items": object{"type": "string", "pattern": `^(admin|backup|(look|send|receive|manage) [A-Za-z0-9._-]*\*?)$`}}
 	case words:
 		return object{"type": "array", "items": object{"type": "string"}}

@@ -19,7 +19,7 @@ func userKind() *kind {
 		parallel: 2, // nodes hash only a few passwords at the same time
 		fields: append([]field{
 			{name: "username", required: true, help: "The name of the user."},
-			{name: "can", form: rights, required: true, help: `The rights, such as "manage orders-*" or "admin".`},
+			{name: "can", form: rightList, required: true, help: `The rights, such as "manage orders-*" or "admin".`},
 		}, secretFields("password", "the first password of a new user")...),
 		list: func(ctx context.Context, api *client.Client) ([]object, error) {
 			return objects(admin.New(api).Users(ctx))

@@ -7,11 +7,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/query"
 )
 
 // describeOverdue returns lines for what is overdue, and for the waits for signals.
-func describeOverdue(all []fsm.Overdue) (lines, waits []string) {
+func describeOverdue(all []query.Overdue) (lines, waits []string) {
 	for _, o := range all {
 		var effects []string
 		add := func(count uint64, effect string) {
@@ -37,7 +37,7 @@ func describeOverdue(all []fsm.Overdue) (lines, waits []string) {
 }
 
 // warnOfOverdue says how an operator can save what the new cluster would delete at once.
-func (r *restore) warnOfOverdue(stderr io.Writer, all []fsm.Overdue) {
+func (r *restore) warnOfOverdue(stderr io.Writer, all []query.Overdue) {
 	if len(all) == 0 {
 		return
 	}

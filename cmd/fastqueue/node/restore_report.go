@@ -10,6 +10,7 @@ import (
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/query"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
@@ -33,8 +34,8 @@ type restoredContent struct {
 	Problems  []string `json:"problems,omitempty"`
 	Leftovers []string `json:"leftovers,omitempty"`
 
-	Overdue []fsm.Overdue `json:"overdue,omitempty"`
-	Tasks   []string      `json:"tasks,omitempty"` // those that run in the source
+	Overdue []query.Overdue `json:"overdue,omitempty"`
+	Tasks   []string        `json:"tasks,omitempty"` // those that run in the source
 }
 
 func (r *restore) contentOf(f cluster.Restored) restoredContent {

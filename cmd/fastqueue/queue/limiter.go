@@ -12,7 +12,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 )
 
 // limiterTable is DetailTable for a limiter.
@@ -50,15 +50,15 @@ func limiterStateOf(q *client.QueueDetails) *client.LimiterState {
 
 func shownLimit(limit string) string {
 	switch limit {
-	case fsm.BlockedByQueuePause:
+	case errcode.BlockedByQueuePause:
 		return "paused"
-	case fsm.BlockedByJobPause:
+	case errcode.BlockedByJobPause:
 		return "paused by a job"
-	case fsm.BlockedByTurn:
+	case errcode.BlockedByTurn:
 		return "another member's turn"
-	case fsm.BlockedByMemberPause:
+	case errcode.BlockedByMemberPause:
 		return "its own pause"
-	case fsm.BlockedByFullTarget:
+	case errcode.BlockedByFullTarget:
 		return "a queue to which it sends is full"
 	}
 	return limit
@@ -124,7 +124,7 @@ func notePausedLimiter(c *cobra.Command, api *client.Client, name string) {
 	limit := cmp.Or(limiterStateOf(&limiter).Limit, limiterStateOf(&q).Limit)
 	const advice = "To continue: fastqueue queue resume"
 	switch {
-	case limit == fsm.BlockedByQueuePause, limit == fsm.BlockedByJobPause:
+	case limit == errcode.BlockedByQueuePause, limit == errcode.BlockedByJobPause:
 		c.PrintErrf("%s still delivers nothing, because its limiter is %s. %s %s\n", name, shownLimit(limit), advice, q.LimitedBy)
 	case limiter.PausedGroups > 0:
 		c.PrintErrf("The limiter of %s still has paused groups. %s %s\n", name, advice, q.LimitedBy)

@@ -13,13 +13,14 @@ import (
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/limits"
+	"github.com/fastqueue/fastqueue/fsm/setting"
 	"github.com/fastqueue/fastqueue/internal/input"
 )
 
-// settingFlag is the flag of a row in fsm.QueueSettings.
+// settingFlag is the flag of a row in setting.All.
 type settingFlag struct {
-	fsm.QueueSetting
+	setting.Setting
 	value int64
 	given bool
 }
@@ -76,10 +77,10 @@ func (s *settingFlag) Set(text string) error {
 	}
 	least := s.Min
 	if s.Name == "retention" && value > 0 {
-		least = int64(fsm.MinRetention.Seconds())
+		least = int64(limits.MinRetention.Seconds())
 	}
 	if s.Name == "delete_when_idle" && value > 0 {
-		least = int64(fsm.MinIdle.Seconds())
+		least = int64(limits.MinIdle.Seconds())
 	}
 	if value < least || value > s.Max {
 		return fmt.Errorf("use %s to %s", s.shown(least), s.shown(s.Max))
@@ -123,8 +124,8 @@ type queueFlags struct {
 }
 
 func (q *queueFlags) add(f *pflag.FlagSet, isNew bool) {
-	for _, setting := range fsm.QueueSettings {
-		s := &settingFlag{QueueSetting: setting}
+	for _, one := range setting.All {
+		s := &settingFlag{Setting: one}
 		if settingUsages[s.Name] == "" || s.Fixed && !isNew {
 			continue
 		}

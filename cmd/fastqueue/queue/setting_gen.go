@@ -2,7 +2,7 @@
 
 package queue
 
-// settingUsages are the help texts of the flags for fsm.QueueSettings. The setting paused has
+// settingUsages are the help texts of the flags for setting.All. The setting paused has
 // commands instead of a flag.
 var settingUsages = map[string]string{
 	"max_length":               "messages that the queue can hold, MIN to MAX; DEFAULT in a new queue",

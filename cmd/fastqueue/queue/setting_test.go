@@ -8,11 +8,11 @@ import (
 	"github.com/getkin/kin-openapi/openapi3"
 
 	"github.com/fastqueue/fastqueue/client"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/setting"
 	"github.com/fastqueue/fastqueue/systemtest/fixture"
 )
 
-// TestQueueSettingsHaveOneName checks that each row in fsm.QueueSettings is also an API field, a
+// TestQueueSettingsHaveOneName checks that each row in setting.All is also an API field, a
 // flag and part of the documentation.
 func TestQueueSettingsHaveOneName(t *testing.T) {
 	apiFields := map[string]bool{}
@@ -24,15 +24,15 @@ func TestQueueSettingsHaveOneName(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, setting := range fsm.QueueSettings {
-		if setting.Retired {
+	for _, s := range setting.All {
+		if s.Retired {
 			continue
 		}
-		name, flag := setting.Name, strings.ReplaceAll(setting.Name, "_", "-")
+		name, flag := s.Name, strings.ReplaceAll(s.Name, "_", "-")
 		if !apiFields[name] {
 			t.Errorf("setting %s: client.QueueSettings has no such field", name)
 		}
-		hasFlag := newQueueCreateCommand().Flags().Lookup(flag) != nil && (setting.Fixed || newQueueUpdateCommand().Flags().Lookup(flag) != nil)
+		hasFlag := newQueueCreateCommand().Flags().Lookup(flag) != nil && (s.Fixed || newQueueUpdateCommand().Flags().Lookup(flag) != nil)
 		if !hasFlag && name != "paused" { // "queue pause" sets it
 			t.Errorf("setting %s: queue create and queue update need the flag --%s", name, flag)
 		}

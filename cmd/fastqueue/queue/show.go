@@ -14,7 +14,7 @@ import (
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 func newQueueShowCommand() *cobra.Command {
@@ -140,7 +140,7 @@ func specialSettings(q *client.QueueDetails) (settings [][2]string) {
 	add("max message size", cli.DataSize(q.MaxMessageBytes).String(), q.MaxMessageBytes != cli.MaxBodyBytes)
 	add("labels", strings.Join(q.Labels, ", "), len(q.Labels) > 0)
 	add("limited by", q.LimitedBy, q.LimitedBy != "")
-	number("max leased", q.MaxLeased, fsm.MaxLeasesPerQueue)
+	number("max leased", q.MaxLeased, limits.MaxLeasesPerQueue)
 	number("max leased per group", q.MaxLeasedPerGroup, 0)
 	number("max per second", q.MaxPerSecond, 0)
 	add("customer schedules", fmt.Sprintf("%d of %d", q.Schedules, q.MaxSchedules), q.Schedules+q.MaxSchedules > 0)

@@ -12,7 +12,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 )
 
 // Cluster is the part of the client that the relay uses.
@@ -155,7 +155,7 @@ func (b *batch) note(rows []*row, results []client.EntryResult) (temporary error
 		switch reason := rejectionOf(results[i].Err); {
 		case results[i].Err == nil:
 			r.confirmed = true
-		case reason != "" && (!b.inOrder() || b.goesAlone(r) || r.mayFailAlone(&b.queue) || strings.HasPrefix(reason, fsm.CodeMessageTooLong)):
+		case reason != "" && (!b.inOrder() || b.goesAlone(r) || r.mayFailAlone(&b.queue) || strings.HasPrefix(reason, errcode.MessageTooLong)):
 			b.reject(r, reason)
 		case temporary == nil:
 			temporary = results[i].Err
@@ -181,7 +181,7 @@ func rejectionOf(err error) string {
 	if !ok || e.Outcome != client.NotApplied {
 		return ""
 	}
-	if e.Code == client.CodeInvalid || e.Code == fsm.CodeMessageTooLong {
+	if e.Code == client.CodeInvalid || e.Code == errcode.MessageTooLong {
 		return e.Code + ": " + entryPrefix.ReplaceAllString(e.Detail, "")
 	}
 	if e.Status == http.StatusRequestEntityTooLarge { // also of a proxy

@@ -13,7 +13,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 const (
@@ -300,7 +300,7 @@ func (r *Relay) visit(stop context.Context, q *queue) (finished int, err error) 
 			q.skipped = append(q.skipped, row.message.Key)
 		}
 		if b.goesAlone(row) {
-			window = fsm.MinKeyLifetime
+			window = limits.MinKeyLifetime
 		}
 	}
 	finished = r.report.settled(q.name, rows)

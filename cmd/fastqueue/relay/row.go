@@ -10,7 +10,9 @@ import (
 	"unicode/utf8"
 
 	"github.com/fastqueue/fastqueue/client"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
+	"github.com/fastqueue/fastqueue/fsm/limits"
+	"github.com/fastqueue/fastqueue/fsm/setting"
 )
 
 // maxRejectionBytes limits the error in a row, which can quote the names of its attributes.
@@ -46,7 +48,7 @@ func (r *row) reject(reason string) {
 func (r *row) parse() (err error) {
 	switch {
 	case r.size > maxRowBytes:
-		return fmt.Errorf("%s: body and attributes have %d bytes, and the limit is %d", fsm.CodeMessageTooLong, r.size, fsm.MaxMessageBytes)
+		return fmt.Errorf("%s: body and attributes have %d bytes, and the limit is %d", errcode.MessageTooLong, r.size, limits.MaxMessageBytes)
 	case !utf8.ValidString(r.body) || !utf8.ValidString(r.group):
 		return errors.New("invalid: body and message_group must be UTF-8")
 	case r.delaySeconds != nil && *r.delaySeconds < 0:
@@ -102,5 +104,5 @@ func (r *row) mayFailAlone(q *client.QueueDetails) bool {
 // mayNotFitSubscribers is like mayFailAlone for the limits that the settings of a topic do not show: the max_message_bytes of
 // its subscribers, and the size of all copies.
 func (r *row) mayNotFitSubscribers(q *client.QueueDetails) bool {
-	return q.Topic && int64(len(r.body)+len(r.attributes)) > fsm.QueueSettingOf("max_message_bytes").Min
+	return q.Topic && int64(len(r.body)+len(r.attributes)) > setting.Named("max_message_bytes").Min
 }

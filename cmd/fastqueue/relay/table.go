@@ -10,7 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 const (
@@ -18,7 +18,7 @@ const (
 	maxNameBytes = 63
 	// maxRowBytes is the size of the largest row that is read. It is above the limit of a message, because attributes are
 	// longer as JSON.
-	maxRowBytes = 2 * fsm.MaxMessageBytes
+	maxRowBytes = 2 * limits.MaxMessageBytes
 )
 
 // Table is an outbox table.
@@ -195,7 +195,7 @@ func (t transaction) lockQueue(ctx context.Context, queue string) (locked bool, 
 // out what follows a rejected row of the same group, and fails instead of skipping a row that another transaction has locked.
 // Otherwise it leaves out the skipped keys, and held can add conditions.
 func (t transaction) lock(ctx context.Context, queue string, inOrder bool, held string, skipped []string, limit int) ([]*row, error) {
-	locked, args := "SKIP LOCKED", []any{queue, limit, maxRowBytes, fsm.MaxMessageBytes}
+	locked, args := "SKIP LOCKED", []any{queue, limit, maxRowBytes, limits.MaxMessageBytes}
 	if inOrder {
 		held, locked = `AND NOT EXISTS (
       SELECT FROM {table} r WHERE r.error IS NOT NULL AND r.queue = o.queue AND r.message_group = o.message_group AND r.seq < o.seq)`, "NOWAIT"

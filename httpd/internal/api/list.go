@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/cluster"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/quota"
 	"github.com/fastqueue/fastqueue/httpd/internal/wire"
@@ -75,7 +75,7 @@ func (l Lists) waitForTurn(r *Request) (context.Context, error) {
 	defer cancel()
 	end, ok := l.Turn(wait, r.Caller.ID)
 	if !ok {
-		return nil, &fsm.Error{Code: cluster.CodeOverloaded, Detail: fmt.Sprintf("This node makes one list of more than %d items at a time. "+
+		return nil, &errcode.Error{Code: cluster.CodeOverloaded, Detail: fmt.Sprintf("This node makes one list of more than %d items at a time. "+
 			"Retry later, or add ?limit=%d and follow the Link headers.", MaxPage, MaxPage)}
 	}
 	ctx, cancel := context.WithTimeout(r.Ctx, wire.RequestTime)

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
@@ -46,14 +46,14 @@ type Parameters struct{ url.Values }
 func (r *Request) Parameters(known ...string) (Parameters, error) {
 	values, err := url.ParseQuery(r.HTTP.URL.RawQuery)
 	if err != nil {
-		return Parameters{}, &fsm.Error{Code: fsm.CodeInvalid, Detail: "The part of the URL behind the question mark can't be read: " + decode.Clip(err.Error()) + "."}
+		return Parameters{}, &errcode.Error{Code: errcode.Invalid, Detail: "The part of the URL behind the question mark can't be read: " + decode.Clip(err.Error()) + "."}
 	}
 	for _, name := range slices.Sorted(maps.Keys(values)) { // sorted, so that the error is always the same
 		switch {
 		case len(known) == 0:
 			return Parameters{}, apierror.Invalid(strconv.Quote(decode.Clip(name)), "not be given, because this request has no parameters")
 		case !slices.Contains(known, name):
-			return Parameters{}, &fsm.Error{Code: fsm.CodeInvalid, Detail: strconv.Quote(decode.Clip(name)) + " is not a parameter of this request; it has " + strings.Join(known, ", ") + "."}
+			return Parameters{}, &errcode.Error{Code: errcode.Invalid, Detail: strconv.Quote(decode.Clip(name)) + " is not a parameter of this request; it has " + strings.Join(known, ", ") + "."}
 		case len(values[name]) > 1:
 			return Parameters{}, apierror.Invalid(name, "be given only once")
 		case !utf8.ValidString(values.Get(name)):

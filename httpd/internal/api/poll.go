@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/fastqueue/fastqueue/cluster"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/httpd/internal/quota"
 )
 
@@ -33,6 +33,6 @@ func (p Polls) Begin(r *Request) error {
 	if p.TryTake(r.Caller.ID, 1) {
 		return nil
 	}
-	return &fsm.Error{Code: cluster.CodeOverloaded, Detail: fmt.Sprintf(
+	return &errcode.Error{Code: cluster.CodeOverloaded, Detail: fmt.Sprintf(
 		"This node has reached its limit of long polls and reads: %d for all users, and %d for one who is alone. Retry later or use another node.", p.Max, p.MaxPerUser())}
 }

@@ -10,7 +10,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/cluster"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 	"github.com/fastqueue/fastqueue/httpd/internal/quota"
@@ -70,7 +70,7 @@ func (r *Request) Identified(by auth.Caller, err error) error {
 // CheckQueueInPath returns queue_not_found for an invalid name in the path.
 func CheckQueueInPath(r *Request) error {
 	if !decode.IsQueueName(r.Queue) {
-		return &fsm.Error{Code: fsm.CodeQueueNotFound}
+		return &errcode.Error{Code: errcode.QueueNotFound}
 	}
 	return nil
 }

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"strconv"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 )
@@ -20,7 +20,7 @@ func ParseID(text string) (uint64, bool) {
 
 // Sentence replaces an error of the API with the text that a client would get.
 func Sentence(err error) error {
-	if e, ok := errors.AsType[*fsm.Error](err); ok {
+	if e, ok := errors.AsType[*errcode.Error](err); ok {
 		_, _, text := apierror.Explain(e)
 		return errors.New(text)
 	}

@@ -8,15 +8,15 @@ import (
 	"strings"
 
 	"github.com/fastqueue/fastqueue/auth"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 )
 
 // Explain returns the status, the public code and the text of an error. An unknown code is a bug, so only the log has its text.
-func Explain(e *fsm.Error) (status int, code, text string) {
+func Explain(e *errcode.Error) (status int, code, text string) {
 	if e.FollowUp > 0 {
 		reason := *e
 		reason.FollowUp = 0
-		if e.Code == fsm.CodeQueueFull && e.Quota == "" {
+		if e.Code == errcode.QueueFull && e.Quota == "" {
 			reason.Detail = fmt.Sprintf("Its queue would have more than %d messages, which is max_length, or twice that with Overflow. "+
 				"Receive and delete messages there, or raise max_length.", e.Limit)
 		}
@@ -34,7 +34,7 @@ func Explain(e *fsm.Error) (status int, code, text string) {
 		return x.Status, auth.CodeInternal, x.Text
 	case e.Detail != "":
 		return x.Status, code, e.Detail
-	case e.Quota != "" && code == fsm.CodeQueueFull:
+	case e.Quota != "" && code == errcode.QueueFull:
 		x.Text = quotaText(e)
 	}
 	name, others, reason := "", "", "no details"
@@ -50,8 +50,8 @@ func Explain(e *fsm.Error) (status int, code, text string) {
 }
 
 // Invalid rejects a field. allowed completes the sentence "<field> must ...".
-func Invalid(field, allowed string, args ...any) *fsm.Error {
-	return &fsm.Error{Code: fsm.CodeInvalid, Detail: field + " must " + fmt.Sprintf(allowed, args...) + "."}
+func Invalid(field, allowed string, args ...any) *errcode.Error {
+	return &errcode.Error{Code: errcode.Invalid, Detail: field + " must " + fmt.Sprintf(allowed, args...) + "."}
 }
 
 // MayRetry reports whether a retry can succeed. The response then has a Retry-After header.
@@ -61,7 +61,7 @@ func MayRetry(status int) bool {
 
 // ExplainRejection returns the public code and the text for a part of a request that the state machine has rejected.
 func ExplainRejection(err error) (code, text string) {
-	rejection, ok := errors.AsType[*fsm.Error](err)
+	rejection, ok := errors.AsType[*errcode.Error](err)
 	if !ok {
 		return "", ""
 	}
@@ -74,19 +74,19 @@ func CheckResults(results, requests int) error {
 	if results == requests {
 		return nil
 	}
-	return &fsm.Error{Code: auth.CodeInternal, Unknown: true, Cause: fmt.Errorf("%d results for %d requests", results, requests)}
+	return &errcode.Error{Code: auth.CodeInternal, Unknown: true, Cause: fmt.Errorf("%d results for %d requests", results, requests)}
 }
 
 // quotaEffects begin the text for a quota that is not that of the request's own queue.
 var quotaEffects = map[string]string{
-	fsm.CodeTargetFull:     "The message was not moved, because the queue {name} has no room. ",
-	fsm.CodeSubscriberFull: "The subscriber {name} has no room, so no subscriber got the message. ",
-	fsm.CodeRollbackFull:   "The step or call cannot begin, because the queue {name} has no room for its compensation. ",
+	errcode.TargetFull:     "The message was not moved, because the queue {name} has no room. ",
+	errcode.SubscriberFull: "The subscriber {name} has no room, so no subscriber got the message. ",
+	errcode.RollbackFull:   "The step or call cannot begin, because the queue {name} has no room for its compensation. ",
 	CodeChildrenBlocked:    "No child was sent, because the queue {name} has no room. ",
 }
 
 // quotaText replaces the text about max_length if a quota is the reason for queue_full.
-func quotaText(e *fsm.Error) string {
+func quotaText(e *errcode.Error) string {
 	if e.Limit == 0 {
 		return `An admin has marked the quota "{quota}" as full, so its queues reject sends. ` +
 			"Retry later, or ask an admin."

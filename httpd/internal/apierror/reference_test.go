@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write the table of docs/errors.md from the code")
@@ -25,10 +25,10 @@ func TestReference(t *testing.T) {
 	}
 	causes, rows := map[string]int{}, map[string]bool{}
 	for detailed := range Explanations {
-		causes[(&fsm.Error{Code: detailed}).PublicCode()]++
+		causes[(&errcode.Error{Code: detailed}).PublicCode()]++
 	}
 	for detailed, x := range Explanations {
-		code := (&fsm.Error{Code: detailed}).PublicCode()
+		code := (&errcode.Error{Code: detailed}).PublicCode()
 		start, text := fmt.Sprintf("| %d | `%s` | ", x.Status, code), x.Text
 		if causes[code] > 1 || strings.Contains(text, "{") {
 			text = "TODO"

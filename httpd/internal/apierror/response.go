@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/auth"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 )
 
 // Outcomes of a failed write.
@@ -26,11 +26,11 @@ type Body struct {
 // Response builds the response to a failed request. The text of an unexpected error is only
 // for the log.
 func Response(err error, requestID string, isWrite bool) (status int, retryAfter time.Duration, body Body) {
-	e := &fsm.Error{Code: auth.CodeInternal, Unknown: true}
+	e := &errcode.Error{Code: auth.CodeInternal, Unknown: true}
 	errors.As(err, &e)
 	status, code, detail := Explain(e)
 	body = Body{Detail: detail, Code: code, RequestID: requestID}
-	if code == fsm.CodeForbidden && len(e.Names) > 0 {
+	if code == errcode.Forbidden && len(e.Names) > 0 {
 		body.Right = e.Names[0]
 	}
 	if isWrite {

@@ -11,7 +11,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/internal/input"
 )
@@ -52,13 +53,13 @@ func Error(err error, body []byte, into any) error {
 	var field *FieldError
 	switch {
 	case len(body) >= 4 && bytes.IndexByte(body[:4], 0) >= 0: // JSON begins with ASCII, which has a NUL byte in UTF-16
-		return &fsm.Error{Code: apierror.CodeInvalidJSON, Detail: "The body is " + input.ErrNotUTF8.Error() + "."}
+		return &errcode.Error{Code: apierror.CodeInvalidJSON, Detail: "The body is " + input.ErrNotUTF8.Error() + "."}
 	case errors.As(err, &syntactic) && syntactic.ByteOffset == 0 && errors.Is(err, io.ErrUnexpectedEOF):
-		return &fsm.Error{Code: apierror.CodeInvalidJSON, Detail: "The body must be a JSON object; it is empty."}
+		return &errcode.Error{Code: apierror.CodeInvalidJSON, Detail: "The body must be a JSON object; it is empty."}
 	case errors.As(err, &syntactic):
 		return syntaxError(syntactic)
 	case !errors.As(err, &semantic):
-		return &fsm.Error{Code: apierror.CodeInvalidJSON, Detail: "The body must be one JSON object: " + err.Error() + "."}
+		return &errcode.Error{Code: apierror.CodeInvalidJSON, Detail: "The body must be one JSON object: " + err.Error() + "."}
 	case errors.Is(err, json.ErrUnknownName):
 		return unknownField(semantic.JSONPointer, into)
 	case errors.As(err, &field):
@@ -86,19 +87,19 @@ func syntaxError(err *jsontext.SyntacticError) error {
 		reason = strings.TrimPrefix(err.Err.Error(), "jsontext: ")
 	}
 	if strings.HasPrefix(reason, "invalid UTF-8") {
-		return &fsm.Error{Code: apierror.CodeInvalidJSON, Detail: fmt.Sprintf(
+		return &errcode.Error{Code: apierror.CodeInvalidJSON, Detail: fmt.Sprintf(
 			"The body must be text in UTF-8, but byte %d is not. Save text as UTF-8, and send binary data in base64.", err.ByteOffset)}
 	}
-	return &fsm.Error{Code: apierror.CodeInvalidJSON, Detail: fmt.Sprintf("The body is not valid JSON: %s at byte %d.", reason, err.ByteOffset)}
+	return &errcode.Error{Code: apierror.CodeInvalidJSON, Detail: fmt.Sprintf("The body is not valid JSON: %s at byte %d.", reason, err.ByteOffset)}
 }
 
 // unknownField rejects a field and lists the known ones.
 func unknownField(at jsontext.Pointer, into any) error {
 	known := FieldNames(StructAt(reflect.TypeOf(into), at.Parent()))
 	if len(known) == 0 {
-		return &fsm.Error{Code: fsm.CodeInvalid, Detail: fieldName(at) + " is not a field of this request, which has none."}
+		return &errcode.Error{Code: errcode.Invalid, Detail: fieldName(at) + " is not a field of this request, which has none."}
 	}
-	return &fsm.Error{Code: fsm.CodeInvalid, Detail: fmt.Sprintf("%s is not a field of this request. Allowed fields: %s.",
+	return &errcode.Error{Code: errcode.Invalid, Detail: fmt.Sprintf("%s is not a field of this request. Allowed fields: %s.",
 		fieldName(at), strings.Join(known, ", "))}
 }
 
@@ -186,12 +187,12 @@ func JSONName(f reflect.StructField) string {
 	return name
 }
 
-// BoundedList is a JSON array of at most fsm.MaxBatchEntries elements.
+// BoundedList is a JSON array of at most limits.MaxBatchEntries elements.
 type BoundedList[T any] []T
 
 // UnmarshalJSONFrom implements json.UnmarshalerFrom.
 func (l *BoundedList[T]) UnmarshalJSONFrom(d *jsontext.Decoder) error {
-	return ReadList(d, (*[]T)(l), fsm.MaxBatchEntries)
+	return ReadList(d, (*[]T)(l), limits.MaxBatchEntries)
 }
 
 // ReadList decodes an array. It stops at the first element too many, because an element can take 50

@@ -7,7 +7,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/fastqueue/fastqueue/auth"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 )
 
@@ -32,11 +32,11 @@ const LabelRule = "be 1 to %d bytes of printable UTF-8"
 
 // IsQueueName reports whether a queue can have this name. Clients would change the paths of names such as "..".
 func IsQueueName(name string) bool {
-	return name != "" && len(name) <= fsm.MaxQueueNameBytes && name[0] != '.' && IsWord(name, "-_.")
+	return name != "" && len(name) <= limits.MaxQueueNameBytes && name[0] != '.' && IsWord(name, "-_.")
 }
 
 // QueueNameRule describes the names that IsQueueName accepts.
-var QueueNameRule = fmt.Sprintf("1 to %d characters of A-Z, a-z, 0-9, _, - and dots, and no dot at the start", fsm.MaxQueueNameBytes)
+var QueueNameRule = fmt.Sprintf("1 to %d characters of A-Z, a-z, 0-9, _, - and dots, and no dot at the start", limits.MaxQueueNameBytes)
 
 // CheckNewQueueName rejects invalid names for new queues. Clients of Amazon SQS recognize FIFO queues by their names.
 func CheckNewQueueName(name string, fifo bool) error {
@@ -51,7 +51,7 @@ func CheckNewQueueName(name string, fifo bool) error {
 
 // IsUserName reports whether a user can have this name.
 func IsUserName(name string) bool {
-	if name == "" || len(name) > fsm.MaxUserNameBytes || name != strings.TrimSpace(name) || !utf8.ValidString(name) {
+	if name == "" || len(name) > limits.MaxUserNameBytes || name != strings.TrimSpace(name) || !utf8.ValidString(name) {
 		return false
 	}
 	return !strings.ContainsFunc(name, IsUnseen)
@@ -65,7 +65,7 @@ func IsUnseen(c rune) bool {
 // CheckUserName rejects invalid names for new users.
 func CheckUserName(name string) error {
 	if !IsUserName(name) {
-		return apierror.Invalid("username", "be 1 to %d bytes without control or format characters and without spaces at its ends", fsm.MaxUserNameBytes)
+		return apierror.Invalid("username", "be 1 to %d bytes without control or format characters and without spaces at its ends", limits.MaxUserNameBytes)
 	}
 	return nil
 }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/cluster"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/traffic"
@@ -153,7 +153,7 @@ func (m *Metrics) Attempted(by auth.Method, ok bool) {
 }
 
 // FailedOperation counts an error on a stream.
-func (m *Metrics) FailedOperation(by *auth.Caller, status int, e *fsm.Error) {
+func (m *Metrics) FailedOperation(by *auth.Caller, status int, e *errcode.Error) {
 	m.CountCaller(by, traffic.Counts{Rejections: 1})
 	m.streamErrors.WithLabelValues(strconv.Itoa(status)).Inc()
 	if e.Unknown {
@@ -162,11 +162,11 @@ func (m *Metrics) FailedOperation(by *auth.Caller, status int, e *fsm.Error) {
 	m.CountRejection(by.Method, e)
 }
 
-func (m *Metrics) CountRejection(by auth.Method, e *fsm.Error) {
+func (m *Metrics) CountRejection(by auth.Method, e *errcode.Error) {
 	if c := m.rejected[e.PublicCode()]; c != nil {
 		c.Inc()
 	}
-	if e.FollowUp > 0 && e.PublicCode() == fsm.CodeQueueFull || e.Code == apierror.CodeChildrenBlocked {
+	if e.FollowUp > 0 && e.PublicCode() == errcode.QueueFull || e.Code == apierror.CodeChildrenBlocked {
 		m.Blocked.Inc()
 	}
 	if e.Code == apierror.CodeBodyUnreadable && errors.Is(e, os.ErrDeadlineExceeded) {
@@ -178,15 +178,15 @@ func (m *Metrics) CountRejection(by auth.Method, e *fsm.Error) {
 }
 
 // rejection returns why a token was rejected, or an empty string if it was not.
-func rejection(by auth.Method, e *fsm.Error) string {
+func rejection(by auth.Method, e *errcode.Error) string {
 	switch {
-	case e.Code == fsm.CodeRefreshReused:
+	case e.Code == errcode.RefreshReused:
 		return refreshReused
-	case e.Code == fsm.CodeRefreshInvalid:
+	case e.Code == errcode.RefreshInvalid:
 		return refreshEnded
 	case e.Code == auth.CodeTokenExpired:
 		return tokenExpired
-	case e.PublicCode() != fsm.CodeUnauthenticated:
+	case e.PublicCode() != errcode.Unauthenticated:
 		return ""
 	case by == auth.ByAPIKey:
 		return apiKeyInvalid

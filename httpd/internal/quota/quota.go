@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/cluster"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 )
 
 // quotaWait is how long a request waits for its part of a quota.
@@ -272,7 +272,7 @@ func (q *Quota) HasOthers(user uint64) bool {
 
 // ConnectionsError is the error for a user whose share of a node's connections is used up.
 func ConnectionsError(connections *Quota) error {
-	return &fsm.Error{Code: cluster.CodeOverloaded, Detail: fmt.Sprintf(
+	return &errcode.Error{Code: cluster.CodeOverloaded, Detail: fmt.Sprintf(
 		"This node has %d connections for streams, long polls and reads, and one user can have three "+
 			"quarters of what the others leave. Retry later or use another node.", connections.Max)}
 }

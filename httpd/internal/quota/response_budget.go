@@ -7,8 +7,9 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/fastqueue/fastqueue/cluster"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/internal/quickjson"
 )
 
@@ -46,7 +47,7 @@ func (b *ResponseBudget) Reserve(ctx context.Context, user uint64, h *HeldMemory
 	}
 	n = min(n, from.MaxPerUser()) // a user can have only one that is larger
 	if err := from.take(ctx, user, n); err != nil {
-		return &fsm.Error{Code: cluster.CodeOverloaded, Cause: err, Detail: fmt.Sprintf(
+		return &errcode.Error{Code: cluster.CodeOverloaded, Cause: err, Detail: fmt.Sprintf(
 			"This node has reached its memory limit for unread responses: %d MiB for all users, and %d MiB for one who is alone. Retry later or use another node.",
 			from.Max>>20, from.MaxPerUser()>>20)}
 	}
@@ -58,10 +59,10 @@ func (b *ResponseBudget) Reserve(ctx context.Context, user uint64, h *HeldMemory
 const (
 	deliveryOverhead  = 380
 	attributeOverhead = 48
-	sourceOverhead    = 32 + fsm.MaxQueueNameBytes
-	KeepOverhead      = 40 + fsm.MaxQueueNameBytes // of the time and the set
-	labelOverhead     = 64                         // of a group and a key
-	stepOverhead      = 256                        // of an entry
+	sourceOverhead    = 32 + limits.MaxQueueNameBytes
+	KeepOverhead      = 40 + limits.MaxQueueNameBytes // of the time and the set
+	labelOverhead     = 64                            // of a group and a key
+	stepOverhead      = 256                           // of an entry
 	tryOverhead       = 64
 	childOverhead     = 40 // of an ID in a call
 )

@@ -13,7 +13,7 @@ import (
 
 	"github.com/coder/websocket"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 	"github.com/fastqueue/fastqueue/httpd/internal/quota"
@@ -78,7 +78,7 @@ func (f *frame) release() {
 	}
 }
 
-// readFrame reads a frame and starts its operations. An *fsm.Error is a reason to close the stream.
+// readFrame reads a frame and starts its operations. An *errcode.Error is a reason to close the stream.
 func (st *stream) readFrame(kind websocket.MessageType, r io.Reader) error {
 	if kind != websocket.MessageText && !st.rawBodies {
 		return apierror.Invalid("A frame", "be text, not binary, unless the header FastQueue-Features has %s", rawframe.Feature)
@@ -94,7 +94,7 @@ func (st *stream) readFrame(kind websocket.MessageType, r io.Reader) error {
 	}()
 	switch err := wire.ReadInto(b, r, -1, wire.MaxBodyBytes, &f.held); {
 	case errors.Is(err, wire.ErrBodyTooLarge):
-		return &fsm.Error{Code: apierror.CodeBodyTooLarge, Detail: fmt.Sprintf("A frame must be at most %d bytes.", wire.MaxBodyBytes)}
+		return &errcode.Error{Code: apierror.CodeBodyTooLarge, Detail: fmt.Sprintf("A frame must be at most %d bytes.", wire.MaxBodyBytes)}
 	case errors.Is(err, wire.ErrBodiesFull):
 		return wire.BodyError(err, wire.MaxBodyBytes, h.Bodies)
 	case err != nil:
@@ -137,17 +137,17 @@ func (f *frame) decode(b *bytes.Buffer) error {
 	defer d.Reset(bytes.NewReader(nil))                                                                      // b is used again
 	d.Reset(bytes.NewBuffer(b.Bytes()), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true)) // operations check their own
 	if d.PeekKind() != '{' {
-		return &fsm.Error{Code: apierror.CodeInvalidJSON, Detail: "A frame must be one JSON object."}
+		return &errcode.Error{Code: apierror.CodeInvalidJSON, Detail: "A frame must be one JSON object."}
 	}
 	err := decode.ReadObject(d, func() error { return f.readMember(d) })
 	if _, rest := d.ReadToken(); err == nil && rest != io.EOF {
-		return &fsm.Error{Code: apierror.CodeInvalidJSON, Detail: "A frame must be one JSON object, with nothing after it."}
+		return &errcode.Error{Code: apierror.CodeInvalidJSON, Detail: "A frame must be one JSON object, with nothing after it."}
 	}
 	if syntactic, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
-		return &fsm.Error{Code: apierror.CodeInvalidJSON, Detail: fmt.Sprintf("The frame is not valid JSON at byte %d.", syntactic.ByteOffset)}
+		return &errcode.Error{Code: apierror.CodeInvalidJSON, Detail: fmt.Sprintf("The frame is not valid JSON at byte %d.", syntactic.ByteOffset)}
 	}
-	if _, ok := errors.AsType[*fsm.Error](err); err != nil && !ok {
-		return &fsm.Error{Code: apierror.CodeInvalidJSON, Detail: "The frame is not complete.", Cause: err}
+	if _, ok := errors.AsType[*errcode.Error](err); err != nil && !ok {
+		return &errcode.Error{Code: apierror.CodeInvalidJSON, Detail: "The frame is not complete.", Cause: err}
 	}
 	return err
 }
@@ -179,7 +179,7 @@ func (f *frame) readOperations(d *jsontext.Decoder, name string) error {
 	if token, err := d.ReadToken(); err != nil {
 		return err
 	} else if token.Kind() != '[' {
-		return &fsm.Error{Code: fsm.CodeInvalid, Detail: decode.Clip(name) + " is neither Time, LowestOpen nor an array of operations."}
+		return &errcode.Error{Code: errcode.Invalid, Detail: decode.Clip(name) + " is neither Time, LowestOpen nor an array of operations."}
 	}
 	for d.PeekKind() != ']' {
 		text, err := d.ReadValue()
@@ -209,7 +209,7 @@ func (f *frame) readOperations(d *jsontext.Decoder, name string) error {
 func decodeOperation(name string, text []byte) operation {
 	var err error
 	if kind := operationKinds[name]; kind == nil {
-		err = &fsm.Error{Code: fsm.CodeInvalid, Detail: decode.Clip(name) + " is not an operation of the stream. It has SendMessage, DeleteMessage, " +
+		err = &errcode.Error{Code: errcode.Invalid, Detail: decode.Clip(name) + " is not an operation of the stream. It has SendMessage, DeleteMessage, " +
 			"ReturnMessage, ChangeMessageVisibility, RenewLease, SignalMessage, StopMessage, PeekMessage, Subscribe, SetCredit, Unsubscribe and Heartbeat."}
 	} else {
 		fields := kind()

@@ -11,7 +11,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/streamtest"
@@ -43,7 +43,7 @@ func FuzzFrame(f *testing.F) {
 	st := &stream{hub: NewHub(Options{Node: fixedNode{}, Auth: fixedNode{}, RealTime: fixedNode{}.Now}), ctx: f.Context()}
 	f.Fuzz(func(t *testing.T, text []byte) {
 		isClear := func(err error) {
-			e, ok := errors.AsType[*fsm.Error](err)
+			e, ok := errors.AsType[*errcode.Error](err)
 			if !ok {
 				t.Fatalf("an error without a code: %v", err)
 			}

@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
@@ -33,7 +33,7 @@ func (w *writes) heartbeat(in *heartbeat) {
 		st.fail(in.Number, invalidQueueName(in.Queue))
 		return
 	}
-	if len(in.Worker) > fsm.MaxWorkerBytes {
+	if len(in.Worker) > limits.MaxWorkerBytes {
 		st.fail(in.Number, errLongWorker)
 		return
 	}

@@ -17,8 +17,9 @@ import (
 
 	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/cluster"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 	"github.com/fastqueue/fastqueue/httpd/internal/metrics"
@@ -108,7 +109,7 @@ type Upgrade struct {
 func (h *Hub) Admit(r *http.Request, user uint64, session string) (Upgrade, error) {
 	switch {
 	case r.Method != http.MethodGet || !hasToken(r.Header, "Upgrade", "websocket") || !hasToken(r.Header, "Connection", "upgrade"):
-		return Upgrade{}, &fsm.Error{Code: apierror.CodeNoWebSocket}
+		return Upgrade{}, &errcode.Error{Code: apierror.CodeNoWebSocket}
 	case !hasToken(r.Header, "Sec-WebSocket-Protocol", streamProtocol):
 		return Upgrade{}, apierror.Invalid("Sec-WebSocket-Protocol", "offer %s", streamProtocol)
 	case r.Header.Get("Sec-WebSocket-Version") != "13":
@@ -118,11 +119,11 @@ func (h *Hub) Admit(r *http.Request, user uint64, session string) (Upgrade, erro
 	case h.Node.Draining(), h.Node.Contact().Stateless:
 		return Upgrade{}, errMove
 	}
-	if len(session) < minSessionBytes || len(session) > fsm.MaxClientSessionBytes || !decode.IsWord(session, "-_") {
-		return Upgrade{}, apierror.Invalid("session", "be %d to %d random characters of A-Z, a-z, 0-9, _ and -, such as a UUID", minSessionBytes, fsm.MaxClientSessionBytes)
+	if len(session) < minSessionBytes || len(session) > limits.MaxClientSessionBytes || !decode.IsWord(session, "-_") {
+		return Upgrade{}, apierror.Invalid("session", "be %d to %d random characters of A-Z, a-z, 0-9, _ and -, such as a UUID", minSessionBytes, limits.MaxClientSessionBytes)
 	}
 	if places := h.Places; !places.TryTake(user, 1) {
-		return Upgrade{}, &fsm.Error{Code: cluster.CodeOverloaded, Detail: fmt.Sprintf(
+		return Upgrade{}, &errcode.Error{Code: cluster.CodeOverloaded, Detail: fmt.Sprintf(
 			"This node has reached its limit of streams: %d for all users, and %d for one who is alone. Use another node or plain requests.", places.Max, places.MaxPerUser())}
 	}
 	if !h.Connections.TryTake(user, 1) {

@@ -5,7 +5,7 @@ import (
 	"strconv"
 
 	"github.com/fastqueue/fastqueue/cluster"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 	"github.com/fastqueue/fastqueue/httpd/internal/quota"
@@ -27,7 +27,7 @@ func (st *stream) peek(in *streamPeek) {
 	case !decode.IsQueueName(in.Queue):
 		err = invalidQueueName(in.Queue)
 	case err == nil && !polls.TryTake(st.caller.ID, 1):
-		err = &fsm.Error{Code: cluster.CodeOverloaded, Detail: fmt.Sprintf(
+		err = &errcode.Error{Code: cluster.CodeOverloaded, Detail: fmt.Sprintf(
 			"This node has reached its limit of waits and long polls: %d for all users, and %d for one who is alone. Retry later or use another node.", polls.Max, polls.MaxPerUser())}
 	}
 	if err != nil {

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/cluster"
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
 
@@ -73,7 +73,7 @@ func (u *subscription) beginPoll(ctx context.Context, overlaps bool) *poll {
 	if free <= 0 {
 		return nil
 	}
-	p := &poll{most: min(free, fsm.MaxReceive), began: time.Now(), wait: wait}
+	p := &poll{most: min(free, limits.MaxReceive), began: time.Now(), wait: wait}
 	if overlaps { // never patient, because it must reach the leader before the other poll ends
 		p.most = min(p.most, (wanted+1)/2)
 		p.wait = min(wait, overlapWait)
@@ -90,9 +90,9 @@ func (u *subscription) beginPoll(ctx context.Context, overlaps bool) *poll {
 // the cost of CPU time.
 func pollTime(idle bool) time.Duration {
 	if idle {
-		return fsm.MaxSubscriptionWait - rand.N(fsm.MaxSubscriptionWait/4) // so that the polls of many workers do not end together
+		return limits.MaxSubscriptionWait - rand.N(limits.MaxSubscriptionWait/4) // so that the polls of many workers do not end together
 	}
-	return fsm.MaxWait
+	return limits.MaxWait
 }
 
 // receive waits for jobs, and stores the outcome in the poll.

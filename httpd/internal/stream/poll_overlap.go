@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/cluster"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 )
 
 // A poll that gets a job is away from the leader for a commit and a round trip. With 2 ms between
@@ -58,7 +58,7 @@ func (u *subscription) overlapPolls(ctx context.Context) (failure error) {
 			continue
 		}
 		err := u.finishPoll(ctx, p)
-		oneMayFit := fsm.HasCode(p.err, fsm.CodeLimitReached, cluster.CodeOverloaded)
+		oneMayFit := errcode.Has(p.err, errcode.LimitReached, cluster.CodeOverloaded)
 		if err != nil && failure == nil && !oneMayFit {
 			failure = err
 			cancel()

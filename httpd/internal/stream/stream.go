@@ -20,6 +20,7 @@ import (
 	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/quota"
 )
@@ -35,7 +36,7 @@ const (
 )
 
 // errMove ends a stream whose client should connect again, to any node.
-var errMove = &fsm.Error{Code: apierror.CodeMove}
+var errMove = &errcode.Error{Code: apierror.CodeMove}
 
 // stream is the WebSocket of one client (sdk/stream.md). One goroutine reads it. Each subscription has a goroutine that writes its
 // jobs, and another one exists while there are results to write.
@@ -94,7 +95,7 @@ func (st *stream) start() {
 	life, reason := st.hub.Life, errMove
 	life += rand.N(life)
 	if left := st.caller.Expires.Sub(st.hub.RealTime()); !st.caller.Expires.IsZero() && left < life {
-		life, reason = left, &fsm.Error{Code: auth.CodeTokenExpired}
+		life, reason = left, &errcode.Error{Code: auth.CodeTokenExpired}
 	}
 	hello := fmt.Appendf(st.beginFrame(nil), `,"MaxLevel":%d`, fsm.MaxLevel)
 	if st.rawBodies {
@@ -136,7 +137,7 @@ func (st *stream) read() {
 		}
 		st.heardMS.Store(time.Now().UnixMilli())
 		if err := st.readFrame(kind, r); err != nil {
-			if e, ok := errors.AsType[*fsm.Error](err); ok {
+			if e, ok := errors.AsType[*errcode.Error](err); ok {
 				st.end(e)
 			} else {
 				st.abort()
@@ -301,7 +302,7 @@ func (st *stream) abort() {
 }
 
 // end takes no more operations and ends the subscriptions. It closes the connection when all results are written. It does not block.
-func (st *stream) end(reason *fsm.Error) {
+func (st *stream) end(reason *errcode.Error) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	if st.ending {
@@ -314,7 +315,7 @@ func (st *stream) end(reason *fsm.Error) {
 	go st.close(reason)
 }
 
-func (st *stream) close(reason *fsm.Error) {
+func (st *stream) close(reason *errcode.Error) {
 	st.mu.Lock()
 	for st.open > 0 && !st.panicked || len(st.subscriptions) > 0 {
 		st.changed.Wait()
@@ -347,7 +348,7 @@ func shorten(text string, bytes int) string {
 
 // endIfRevoked ends the stream if an error says that its credential is no longer valid.
 func (st *stream) endIfRevoked(err error) {
-	if e, ok := errors.AsType[*fsm.Error](err); ok && apierror.Explanations[e.PublicCode()].Status == http.StatusUnauthorized {
+	if e, ok := errors.AsType[*errcode.Error](err); ok && apierror.Explanations[e.PublicCode()].Status == http.StatusUnauthorized {
 		st.end(e)
 	}
 }

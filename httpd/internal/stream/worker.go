@@ -13,7 +13,7 @@ import (
 	"sync"
 
 	"github.com/fastqueue/fastqueue/cluster"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
@@ -76,7 +76,7 @@ func (h *Hub) Workers(queue, after string) iter.Seq[*cluster.Worker] {
 		rest := slices.DeleteFunc(h.workerIndex.list(queue), func(u *subscription) bool { return idOf(u) <= after })
 		slices.SortFunc(rest, func(a, b *subscription) int { return strings.Compare(idOf(a), idOf(b)) })
 		for _, u := range rest {
-			if fsm.HasCode(u.checkRight(u.st.ctx, u.st.caller.ReadStale), fsm.CodeForbidden) { // it can lose the right while it has no credit
+			if errcode.Has(u.checkRight(u.st.ctx, u.st.caller.ReadStale), errcode.Forbidden) { // it can lose the right while it has no credit
 				continue
 			}
 			w := &cluster.Worker{Id: idOf(u), Name: u.worker, Slots: u.slots, SinceMs: u.since.UnixMilli(), Caller: u.st.callerName()}

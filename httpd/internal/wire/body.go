@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"github.com/fastqueue/fastqueue/cluster"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/quota"
 )
@@ -128,13 +128,13 @@ func fill(b *bytes.Buffer, size int, from io.Reader) (ended bool, err error) {
 func BodyError(err error, limit int64, bodies *quota.Quota) error {
 	switch {
 	case errors.Is(err, ErrBodyTooLarge):
-		return &fsm.Error{Code: apierror.CodeBodyTooLarge, Detail: fmt.Sprintf("The body must be at most %d bytes.", limit)}
+		return &errcode.Error{Code: apierror.CodeBodyTooLarge, Detail: fmt.Sprintf("The body must be at most %d bytes.", limit)}
 	case errors.Is(err, ErrBodiesFull):
-		return &fsm.Error{Code: cluster.CodeOverloaded, Cause: err, Detail: fmt.Sprintf(
+		return &errcode.Error{Code: cluster.CodeOverloaded, Cause: err, Detail: fmt.Sprintf(
 			"This node has reached its memory limit for request bodies: %d MiB for all users, and %d MiB for one who is alone. Retry later or use another node.",
 			bodies.Max>>20, bodies.MaxPerUser()>>20)}
 	}
-	return &fsm.Error{Code: apierror.CodeBodyUnreadable, Detail: "The body did not arrive completely.", Cause: err}
+	return &errcode.Error{Code: apierror.CodeBodyUnreadable, Detail: "The body did not arrive completely.", Cause: err}
 }
 
 const (

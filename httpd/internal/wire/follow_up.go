@@ -7,6 +7,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 )
@@ -23,12 +24,12 @@ func (f *FollowUp) UnmarshalJSONFrom(d *jsontext.Decoder) error {
 	return json.UnmarshalDecode(d, (*fields)(f), decode.Strictly)
 }
 
-// FollowUps is a JSON array of at most fsm.MaxFollowUps elements.
+// FollowUps is a JSON array of at most limits.MaxFollowUps elements.
 type FollowUps []FollowUp
 
 // UnmarshalJSONFrom implements json.UnmarshalerFrom.
 func (l *FollowUps) UnmarshalJSONFrom(d *jsontext.Decoder) error {
-	return decode.ReadList(d, (*[]FollowUp)(l), fsm.MaxFollowUps)
+	return decode.ReadList(d, (*[]FollowUp)(l), limits.MaxFollowUps)
 }
 
 // Positions is a JSON array with positions of signals among the entries of a job.
@@ -37,7 +38,7 @@ type Positions []uint32
 // UnmarshalJSONFrom implements json.UnmarshalerFrom.
 func (l *Positions) UnmarshalJSONFrom(d *jsontext.Decoder) error {
 	isList := d.PeekKind() == '['
-	err := decode.ReadList(d, (*[]uint32)(l), fsm.MaxSteps)
+	err := decode.ReadList(d, (*[]uint32)(l), limits.MaxSteps)
 	if isList && *l == nil {
 		*l = Positions{}
 	}

@@ -11,8 +11,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 )
@@ -49,8 +49,8 @@ func (a *Attributes) UnmarshalJSONFrom(d *jsontext.Decoder) error {
 		if err != nil {
 			return err
 		}
-		if *a = append(*a, at); len(*a) > fsm.MaxAttributes {
-			return &decode.FieldError{Field: d.StackPointer().Parent(), Allowed: fmt.Sprintf("have at most %d attributes", fsm.MaxAttributes)}
+		if *a = append(*a, at); len(*a) > limits.MaxAttributes {
+			return &decode.FieldError{Field: d.StackPointer().Parent(), Allowed: fmt.Sprintf("have at most %d attributes", limits.MaxAttributes)}
 		}
 		return nil
 	})

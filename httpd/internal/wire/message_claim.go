@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 	"github.com/fastqueue/fastqueue/internal/input"
@@ -30,7 +30,7 @@ func (m *MessageReturn) addClaim(out *fsmpb.MessageReturn, field func(name strin
 		return apierror.Invalid(field("Claim"), "be given only with ReceiptHandle, and with no other field than DelaySeconds")
 	case how <= 0:
 		return apierror.Invalid(field("Claim.IfExists"), "be ignore, replace, update, once or signal")
-	case key != "" && !input.IsLabel(key, fsm.MaxKeyBytes):
+	case key != "" && !input.IsLabel(key, limits.MaxKeyBytes):
 		key = fmt.Sprintf("%x", sha256.Sum256([]byte(key)))
 	}
 	out.Claim = &fsmpb.Claim{Key: key, IfExists: fsmpb.IfExists(how)}

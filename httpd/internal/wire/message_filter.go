@@ -12,8 +12,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
+	"github.com/fastqueue/fastqueue/fsm/setting"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 )
@@ -132,7 +133,7 @@ func (in *selection) Task(name MessageName) (*fsmpb.CreateTask, error) {
 	if err != nil {
 		return nil, err
 	}
-	most, err := in.Max.Between("MaxNumberOfMessages", 1, fsm.QueueSettingOf("max_length").Max, 0)
+	most, err := in.Max.Between("MaxNumberOfMessages", 1, setting.Named("max_length").Max, 0)
 	if err != nil {
 		return nil, err
 	}
@@ -152,8 +153,8 @@ func (in *selection) Task(name MessageName) (*fsmpb.CreateTask, error) {
 	if err != nil {
 		return nil, err
 	}
-	if size := proto.Size(filter); size > fsm.MaxTaskFilterBytes {
-		return nil, apierror.Invalid("Filter", "have at most %d bytes; this one has %d", fsm.MaxTaskFilterBytes, size)
+	if size := proto.Size(filter); size > limits.MaxTaskFilterBytes {
+		return nil, apierror.Invalid("Filter", "have at most %d bytes; this one has %d", limits.MaxTaskFilterBytes, size)
 	}
 	return &fsmpb.CreateTask{Filter: filter, PerSecond: uint32(rate), Max: uint64(most)}, nil
 }

@@ -3,8 +3,8 @@ package wire
 import (
 	"slices"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 )
@@ -23,7 +23,7 @@ type VisibilityChange struct {
 
 // Change validates the request. The receipt is added later. field returns the name of a field for error messages.
 func (c *VisibilityChange) Change(field func(name string) string, clock Clock) (*fsmpb.VisibilityChange, error) {
-	most := int64(fsm.MaxVisibilityTimeout.Seconds())
+	most := int64(limits.MaxVisibilityTimeout.Seconds())
 	if !c.VisibilityTimeout.Given {
 		return nil, apierror.Invalid(field("VisibilityTimeout"), "be given: a whole number of seconds from 0 to %d", most)
 	}
@@ -61,8 +61,8 @@ func (c *VisibilityChange) Change(field func(name string) string, clock Clock) (
 }
 
 func checkProgress(field func(name string) string, name string, progress *string) error {
-	if progress != nil && len(*progress) > fsm.MaxProgressBytes {
-		return apierror.Invalid(field(name), "be at most %d bytes; this one has %d", fsm.MaxProgressBytes, len(*progress))
+	if progress != nil && len(*progress) > limits.MaxProgressBytes {
+		return apierror.Invalid(field(name), "be at most %d bytes; this one has %d", limits.MaxProgressBytes, len(*progress))
 	}
 	return nil
 }
@@ -114,8 +114,8 @@ func (j JobResult) CheckResult(prefix string, name MessageName) error {
 	switch {
 	case j.Result != "" && name.Handle == "":
 		return apierror.Invalid(prefix+"Result", "be given only with ReceiptHandle, because only the worker of a job has its result")
-	case len(j.Result) > fsm.MaxResultBytes:
-		return apierror.Invalid(prefix+"Result", "be at most %d bytes; this one has %d. Store a large result elsewhere, and return its address", fsm.MaxResultBytes, len(j.Result))
+	case len(j.Result) > limits.MaxResultBytes:
+		return apierror.Invalid(prefix+"Result", "be at most %d bytes; this one has %d. Store a large result elsewhere, and return its address", limits.MaxResultBytes, len(j.Result))
 	}
 	return nil
 }

@@ -1,7 +1,8 @@
 package wire
 
 import (
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 	"github.com/fastqueue/fastqueue/internal/input"
@@ -38,10 +39,10 @@ func (m MessageName) Check(field func(name string) string) error {
 		return apierror.Invalid(field("IfVersion"), "be the Version that a peek has shown, and not be given with ReceiptHandle")
 	case m.MessageID != "":
 		return CheckMessageID(field("MessageId"), m.MessageID)
-	case m.Key != "" && !input.IsLabel(m.Key, fsm.MaxKeyBytes):
-		return apierror.Invalid(field("MessageDeduplicationId"), decode.LabelRule, fsm.MaxKeyBytes)
-	case m.Group != "" && !input.IsLabel(m.Group, fsm.MaxGroupBytes):
-		return apierror.Invalid(field("MessageGroupId"), decode.LabelRule, fsm.MaxGroupBytes)
+	case m.Key != "" && !input.IsLabel(m.Key, limits.MaxKeyBytes):
+		return apierror.Invalid(field("MessageDeduplicationId"), decode.LabelRule, limits.MaxKeyBytes)
+	case m.Group != "" && !input.IsLabel(m.Group, limits.MaxGroupBytes):
+		return apierror.Invalid(field("MessageGroupId"), decode.LabelRule, limits.MaxGroupBytes)
 	case m.Handle == "" && m.Key == "":
 		return apierror.Invalid(field("ReceiptHandle"), "be given, or instead MessageId or MessageDeduplicationId")
 	}
@@ -49,8 +50,8 @@ func (m MessageName) Check(field func(name string) string) error {
 }
 
 func CheckMessageID(field, id string) error {
-	if _, ok := fsm.ParseMessageID(id); !ok {
-		return apierror.Invalid(field, "be the ID of a message, such as %s or 2f", fsm.MessageID(0x2f))
+	if _, ok := jobid.Parse(id); !ok {
+		return apierror.Invalid(field, "be the ID of a message, such as %s or 2f", jobid.Format(0x2f))
 	}
 	return nil
 }

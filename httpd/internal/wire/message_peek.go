@@ -7,8 +7,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 	"github.com/fastqueue/fastqueue/httpd/internal/quota"
@@ -42,15 +43,15 @@ func (in *OnePeek) Single(queue string) (*fsmpb.Query, error) {
 		return nil, err
 	}
 	q := &fsmpb.PeekMessages{Queue: queue, Key: in.Key, Group: in.Group, Ended: in.Ended, ForKey: in.WaitFor == "key"}
-	q.Number, _ = fsm.ParseMessageID(in.ID)
+	q.Number, _ = jobid.Parse(in.ID)
 	if in.OutputAfter.Given {
-		after, err := in.OutputAfter.Between("OutputAfter", 0, fsm.MaxOutputPosition, 0)
+		after, err := in.OutputAfter.Between("OutputAfter", 0, limits.MaxOutputPosition, 0)
 		if err != nil {
 			return nil, err
 		}
 		q.OutputAfter = new(uint64(after))
 	}
-	wait, err := in.Wait.Between("WaitTimeSeconds", 0, int64(fsm.MaxWait.Seconds()), 0)
+	wait, err := in.Wait.Between("WaitTimeSeconds", 0, int64(limits.MaxWait.Seconds()), 0)
 	switch {
 	case in.WaitFor != "" && in.WaitFor != "end" && !q.ForKey:
 		return nil, apierror.Invalid("WaitFor", "be end (the default) or key")
@@ -98,7 +99,7 @@ func (in *PeekRequest) Query(queue string) (*fsmpb.Query, error) {
 // page validates a request with a filter.
 func (in *PeekRequest) page(queue string) (*fsmpb.PeekMessages, error) {
 	q := &fsmpb.PeekMessages{Queue: queue}
-	most, err := in.Max.Between("MaxNumberOfMessages", 1, fsm.MaxReceive, defaultPeek)
+	most, err := in.Max.Between("MaxNumberOfMessages", 1, limits.MaxReceive, defaultPeek)
 	if err != nil {
 		return nil, err
 	}
@@ -215,14 +216,14 @@ func PeekResponseOf(found *fsmpb.PeekResult) (PeekResponse, error) {
 func peekedMessageOf(m *fsmpb.PeekedMessage) (PeekedMessage, error) {
 	content := &fsmpb.Content{}
 	if err := proto.Unmarshal(m.GetMessage().GetContent(), content); err != nil {
-		return PeekedMessage{}, fmt.Errorf("decode message %s: %w", fsm.MessageID(m.GetNumber()), err)
+		return PeekedMessage{}, fmt.Errorf("decode message %s: %w", jobid.Format(m.GetNumber()), err)
 	}
 	var finished *Timestamp
 	if m.GetState() > fsmpb.MessageState_DEAD {
 		finished = TimestampOrNull(m.GetSinceMs())
 	}
 	return PeekedMessage{
-		ID: fsm.MessageID(m.GetNumber()), Body: content.GetBody(), Attributes: content.GetAttributes(),
+		ID: jobid.Format(m.GetNumber()), Body: content.GetBody(), Attributes: content.GetAttributes(),
 		State: StateName(m.GetState()), Since: TimestampOf(m.GetSinceMs()), Until: TimestampOrNull(m.GetUntilMs()),
 		Version: m.GetVersion(), Worker: m.GetWorker(), Renewed: TimestampOrNull(m.GetRenewedMs()),
 		Sent: TimestampOrNull(m.GetMessage().GetSentMs()), Attempts: m.GetAttempts(),
@@ -241,7 +242,7 @@ func idOrNothing(number uint64) string {
 	if number == 0 {
 		return ""
 	}
-	return fsm.MessageID(number)
+	return jobid.Format(number)
 }
 
 func FailuresOf(all []*fsmpb.Failure) []Failure {

@@ -7,8 +7,10 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 )
@@ -27,15 +29,15 @@ type ReceiveRequest struct {
 
 // Command validates the request. The duration is how long to wait for the first message, and otherwise is that of the queue.
 func (in *ReceiveRequest) Command(queue string, otherwise time.Duration) (*fsmpb.Command, time.Duration, error) {
-	most, err := in.Max.Between("MaxNumberOfMessages", 1, fsm.MaxReceive, 1)
+	most, err := in.Max.Between("MaxNumberOfMessages", 1, limits.MaxReceive, 1)
 	if err != nil {
 		return nil, 0, err
 	}
-	visibility, err := in.VisibilityTimeout.Between("VisibilityTimeout", 0, int64(fsm.MaxVisibilityTimeout.Seconds()), 0)
+	visibility, err := in.VisibilityTimeout.Between("VisibilityTimeout", 0, int64(limits.MaxVisibilityTimeout.Seconds()), 0)
 	if err != nil {
 		return nil, 0, err
 	}
-	wait, err := in.Wait.Between("WaitTimeSeconds", 0, int64(fsm.MaxWait.Seconds()), int64(otherwise.Seconds()))
+	wait, err := in.Wait.Between("WaitTimeSeconds", 0, int64(limits.MaxWait.Seconds()), int64(otherwise.Seconds()))
 	if err != nil {
 		return nil, 0, err
 	}
@@ -47,7 +49,7 @@ func (in *ReceiveRequest) Command(queue string, otherwise time.Duration) (*fsmpb
 	if err := checkSystemAttributes(in.SystemAttributes); err != nil {
 		return nil, 0, err
 	}
-	worker, err := in.Worker.Within("Worker", fsm.MaxWorkerBytes)
+	worker, err := in.Worker.Within("Worker", limits.MaxWorkerBytes)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -110,7 +112,7 @@ func DeleteOutcomes(handles []string, rejected []*fsmpb.Error) ([]DeleteOutcome,
 	for i, e := range rejected {
 		out[i] = DeleteOutcome{Handle: handles[i], Deleted: e.GetCode() == ""}
 		if !out[i].Deleted {
-			out[i].Code, out[i].Message = apierror.ExplainRejection(fsm.ErrorOf(e))
+			out[i].Code, out[i].Message = apierror.ExplainRejection(errcode.Of(e))
 		}
 	}
 	return out, nil
@@ -127,17 +129,17 @@ func ReceiptOf(received *fsmpb.ReceiveResult, d *fsmpb.Delivery) *fsmpb.Receipt 
 // meantime.
 func ReceivedResponse(receiptKey []byte, received *fsmpb.ReceiveResult, system []string) (ReceivedMessages, error) {
 	out := ReceivedMessages{Messages: make([]ReceivedMessage, 0, len(received.GetDeliveries()))}
-	receipts := fsm.NewReceipts(receiptKey)
+	receipts := jobid.NewReceipts(receiptKey)
 	for _, d := range received.GetDeliveries() {
 		if d.GetMessage() == nil {
 			continue
 		}
 		var content fsmpb.Content
 		if err := proto.Unmarshal(d.GetMessage().GetContent(), &content); err != nil {
-			return out, fmt.Errorf("decode message %s: %w", fsm.MessageID(d.GetNumber()), err)
+			return out, fmt.Errorf("decode message %s: %w", jobid.Format(d.GetNumber()), err)
 		}
 		out.Messages = append(out.Messages, ReceivedMessage{
-			ID:            fsm.MessageID(d.GetNumber()),
+			ID:            jobid.Format(d.GetNumber()),
 			Body:          content.GetBody(),
 			Attributes:    content.GetAttributes(),
 			ReceiptHandle: receipts.Encode(ReceiptOf(received, d)),

@@ -8,8 +8,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 )
@@ -53,7 +54,7 @@ type redoNames []string
 
 // UnmarshalJSONFrom implements json.UnmarshalerFrom.
 func (l *redoNames) UnmarshalJSONFrom(d *jsontext.Decoder) error {
-	return decode.ReadList(d, (*[]string)(l), fsm.MaxRedo)
+	return decode.ReadList(d, (*[]string)(l), limits.MaxRedo)
 }
 
 func (m *MessageReturn) checkRedo(field func(name string) string) error {
@@ -83,8 +84,8 @@ func (m *MessageReturn) addRepairs(out *fsmpb.MessageReturn, field func(name str
 		return apierror.Invalid(field("UnreadSignals"), "be given only with ReceiptHandle")
 	case (m.KeepSignals || len(m.RedoCalls) > 0) && (isWorker || m.Dead):
 		return apierror.Invalid(field("RedoCalls")+" and KeepSignals", "not be given with ReceiptHandle or Dead, because they retry a dead job")
-	case len(m.Redo)+len(m.RedoCalls) > fsm.MaxRedo:
-		return apierror.Invalid(field("RedoCalls"), "have at most %d names together with Redo", fsm.MaxRedo)
+	case len(m.Redo)+len(m.RedoCalls) > limits.MaxRedo:
+		return apierror.Invalid(field("RedoCalls"), "have at most %d names together with Redo", limits.MaxRedo)
 	}
 	for i, name := range m.RedoCalls {
 		if err := checkStepName(field(fmt.Sprintf("RedoCalls[%d]", i)), name); err != nil {
@@ -156,11 +157,11 @@ func (m *MessageReturn) Encode(field func(name string) string, clock Clock) (*fs
 
 // Options validates the fields that do not name the message.
 func (m *MessageReturn) Options(field func(name string) string, clock Clock) (*fsmpb.MessageReturn, error) {
-	reason, err := m.Error.Within(field("Error"), fsm.MaxErrorBytes)
+	reason, err := m.Error.Within(field("Error"), limits.MaxErrorBytes)
 	if err != nil {
 		return nil, err
 	}
-	delay, err := m.Delay.Between(field("DelaySeconds"), 0, int64(fsm.MaxDelay.Seconds()), 0)
+	delay, err := m.Delay.Between(field("DelaySeconds"), 0, int64(limits.MaxDelay.Seconds()), 0)
 	if err != nil {
 		return nil, err
 	}
@@ -207,7 +208,7 @@ func (m *MessageReturn) Options(field func(name string) string, clock Clock) (*f
 // Failure returns the error in the result of the return, or nil.
 func (m *MessageReturn) Failure(rejected *fsmpb.Error) error {
 	if m.Wait != nil && len(m.Wait.Children) > 0 {
-		return CallError(fsm.ErrorOf(rejected))
+		return CallError(errcode.Of(rejected))
 	}
-	return fsm.ErrorOf(rejected)
+	return errcode.Of(rejected)
 }

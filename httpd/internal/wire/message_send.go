@@ -10,7 +10,10 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 	"github.com/fastqueue/fastqueue/internal/input"
@@ -62,31 +65,31 @@ func (m *MessageFields) Encode(prefix string) (*fsmpb.NewMessage, error) {
 	}
 	out := &fsmpb.NewMessage{}
 	if m.Delay.Given { // otherwise the delay of the queue
-		delay, err := m.Delay.Between(prefix+"DelaySeconds", 0, int64(fsm.MaxDelay.Seconds()), 0)
+		delay, err := m.Delay.Between(prefix+"DelaySeconds", 0, int64(limits.MaxDelay.Seconds()), 0)
 		if err != nil {
 			return nil, err
 		}
 		out.DelayS = new(uint32(delay))
 	}
 	if m.Priority.Given {
-		priority, err := m.Priority.Between(prefix+"Priority", -fsm.MaxPriority, fsm.MaxPriority, 0)
+		priority, err := m.Priority.Between(prefix+"Priority", -limits.MaxPriority, limits.MaxPriority, 0)
 		if err != nil {
 			return nil, err
 		}
 		out.Priority = int32(priority)
 	}
 	if m.Group != nil {
-		if out.Group = *m.Group; !input.IsLabel(out.Group, fsm.MaxGroupBytes) {
-			return nil, apierror.Invalid(prefix+"MessageGroupId", decode.LabelRule, fsm.MaxGroupBytes)
+		if out.Group = *m.Group; !input.IsLabel(out.Group, limits.MaxGroupBytes) {
+			return nil, apierror.Invalid(prefix+"MessageGroupId", decode.LabelRule, limits.MaxGroupBytes)
 		}
 	}
 	if m.Key != nil {
-		if out.Key = *m.Key; !input.IsLabel(out.Key, fsm.MaxKeyBytes) {
-			return nil, apierror.Invalid(prefix+"MessageDeduplicationId", decode.LabelRule, fsm.MaxKeyBytes)
+		if out.Key = *m.Key; !input.IsLabel(out.Key, limits.MaxKeyBytes) {
+			return nil, apierror.Invalid(prefix+"MessageDeduplicationId", decode.LabelRule, limits.MaxKeyBytes)
 		}
 	}
 	if m.Keep.Given { // otherwise keep_finished of the queue
-		keep, err := m.Keep.Between(prefix+"KeepSeconds", 0, int64(fsm.MaxKeep.Seconds()), 0)
+		keep, err := m.Keep.Between(prefix+"KeepSeconds", 0, int64(limits.MaxKeep.Seconds()), 0)
 		if err != nil {
 			return nil, err
 		}
@@ -134,7 +137,7 @@ func (o *Outgoing) Add(in *SendFields, prefix string, clock Clock) error {
 		return apierror.Invalid(prefix+"ReadyAt", "be a time with its offset from UTC, such as 2026-12-25T10:00:00+01:00 or 2026-12-25T09:00:00Z")
 	case in.Delay.Given:
 		return apierror.Invalid(prefix+"ReadyAt", "not be given with DelaySeconds. Send one of them")
-	case at.Sub(clock.Now()) > fsm.MaxDelay:
+	case at.Sub(clock.Now()) > limits.MaxDelay:
 		return apierror.Invalid(prefix+"ReadyAt", "be at most ten years from now")
 	}
 	if o.readyAt == nil {
@@ -185,9 +188,9 @@ func (o *Outgoing) Seal(given []string, action string, clock Clock) (*fsmpb.Idem
 
 // CheckSize rejects messages that are too large together.
 func CheckSize(size int) error {
-	if size > fsm.MaxMessageBytes {
-		return &fsm.Error{Code: fsm.CodeMessageTooLong, Detail: fmt.Sprintf(
-			"MessageBody and MessageAttributes must be at most %d bytes in one request; these are %d.", fsm.MaxMessageBytes, size)}
+	if size > limits.MaxMessageBytes {
+		return &errcode.Error{Code: errcode.MessageTooLong, Detail: fmt.Sprintf(
+			"MessageBody and MessageAttributes must be at most %d bytes in one request; these are %d.", limits.MaxMessageBytes, size)}
 	}
 	return nil
 }
@@ -200,7 +203,7 @@ type SentMessage struct {
 }
 
 func SentMessageOf(m fsm.SentMessage) SentMessage {
-	return SentMessage{ID: fsm.MessageID(m.Number), Status: "sent", Duplicate: m.Duplicate}
+	return SentMessage{ID: jobid.Format(m.Number), Status: "sent", Duplicate: m.Duplicate}
 }
 
 const (
@@ -221,8 +224,8 @@ func idempotencyKey(given []string, action string, ids []string, messages []*fsm
 			return nil, apierror.Invalid(IdempotencyHeader, "be given only once; send the request again with one of them")
 		}
 	}
-	if !input.IsLabel(key, fsm.MaxIdempotencyKeyBytes) {
-		return nil, apierror.Invalid(IdempotencyHeader, decode.LabelRule+"; a random one such as a UUID is good", fsm.MaxIdempotencyKeyBytes)
+	if !input.IsLabel(key, limits.MaxIdempotencyKeyBytes) {
+		return nil, apierror.Invalid(IdempotencyHeader, decode.LabelRule+"; a random one such as a UUID is good", limits.MaxIdempotencyKeyBytes)
 	}
 	return &fsmpb.IdempotencyKey{Key: key, RequestHash: requestHash(action, ids, messages)}, nil
 }

@@ -7,8 +7,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 	"github.com/fastqueue/fastqueue/httpd/internal/quota"
@@ -35,17 +36,17 @@ func (o *Output) Encode(name, handle string) (*fsmpb.Output, error) {
 		return nil, apierror.Invalid(name, "be given only with ReceiptHandle, because only the worker of a job has its output")
 	case !o.Offset.Given:
 		return nil, apierror.Invalid(name+".Offset", "be given: the number of bytes that this delivery has written before Text")
-	case len(o.Text) > fsm.MaxOutputWriteBytes:
-		return nil, apierror.Invalid(name+".Text", "be at most %d bytes; this one has %d. Send it in several parts", fsm.MaxOutputWriteBytes, len(o.Text))
+	case len(o.Text) > limits.MaxOutputWriteBytes:
+		return nil, apierror.Invalid(name+".Text", "be at most %d bytes; this one has %d. Send it in several parts", limits.MaxOutputWriteBytes, len(o.Text))
 	}
-	offset, err := o.Offset.Between(name+".Offset", 0, fsm.MaxOutputPosition, 0)
+	offset, err := o.Offset.Between(name+".Offset", 0, limits.MaxOutputPosition, 0)
 	return &fsmpb.Output{Offset: uint64(offset), Text: []byte(o.Text)}, err
 }
 
 // CheckOutputBytes limits the output of all entries of a batch.
 func CheckOutputBytes(bytes int) error {
-	if bytes > fsm.MaxMessageBytes {
-		return apierror.Invalid("Entries", "have at most %d bytes of Output.Text together; these have %d", fsm.MaxMessageBytes, bytes)
+	if bytes > limits.MaxMessageBytes {
+		return apierror.Invalid("Entries", "have at most %d bytes of Output.Text together; these have %d", limits.MaxMessageBytes, bytes)
 	}
 	return nil
 }
@@ -90,7 +91,7 @@ func PeekedOutput(ctx context.Context, budget *quota.ResponseBudget, user, after
 	}
 	held.Text = text
 	job := found.Messages[0]
-	out := JobOutput{ID: fsm.MessageID(job.Number), State: StateName(job.State), Queue: job.Queue, Ended: found.OutputEnded}
+	out := JobOutput{ID: jobid.Format(job.Number), State: StateName(job.State), Queue: job.Queue, Ended: found.OutputEnded}
 	for _, c := range found.Output {
 		missing := c.End - uint64(len(c.Text)) - after
 		out.Chunks, after = append(out.Chunks, OutputChunk{c.Attempt, missing, string(c.Text), c.End}), c.End

@@ -1,8 +1,9 @@
 package wire
 
 import (
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 )
@@ -25,7 +26,7 @@ func (p *PauseRequest) encode(field func(name string) string, handle string) (*f
 	case !p.Seconds.Given:
 		return nil, apierror.Invalid(field("Pause.Seconds"), "be given")
 	}
-	seconds, err := p.Seconds.Between(field("Pause.Seconds"), 0, int64(fsm.MaxDelay.Seconds()), 0)
+	seconds, err := p.Seconds.Between(field("Pause.Seconds"), 0, int64(limits.MaxDelay.Seconds()), 0)
 	return &fsmpb.PauseRequest{Group: p.Scope == "group", Seconds: uint32(seconds)}, err
 }
 
@@ -40,5 +41,5 @@ func JobPauseOf(p *fsmpb.JobPause) *JobPause {
 	if p == nil {
 		return nil
 	}
-	return &JobPause{TimestampOf(p.UntilMs), fsm.MessageID(p.Job)}
+	return &JobPause{TimestampOf(p.UntilMs), jobid.Format(p.Job)}
 }

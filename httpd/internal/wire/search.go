@@ -8,8 +8,9 @@ import (
 	"net/url"
 	"strconv"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 	"github.com/fastqueue/fastqueue/internal/input"
@@ -24,16 +25,16 @@ func SearchOf(p url.Values) (*fsmpb.SearchJobs, error) {
 		return nil, apierror.Invalid("prefix", "be the start of a queue name, %s", decode.QueueNameRule)
 	case p.Has("queue") && (!decode.IsQueueName(c.Queue) || p.Has("prefix")):
 		return nil, apierror.Invalid("queue", "be given without prefix, and be %s", decode.QueueNameRule)
-	case p.Has("group") && !input.IsLabel(p.Get("group"), fsm.MaxGroupBytes):
-		return nil, apierror.Invalid("group", "be 1 to %d bytes of printable text", fsm.MaxGroupBytes)
+	case p.Has("group") && !input.IsLabel(p.Get("group"), limits.MaxGroupBytes):
+		return nil, apierror.Invalid("group", "be 1 to %d bytes of printable text", limits.MaxGroupBytes)
 	case p.Has("count") && !c.Count && p.Get("count") != "false":
 		return nil, apierror.Invalid("count", "be true or false")
 	case p.Has("limit") && c.Count:
-		return nil, apierror.Invalid("limit", "not be given with count, which stops at %d jobs", fsm.MaxCounted)
+		return nil, apierror.Invalid("limit", "not be given with count, which stops at %d jobs", limits.MaxCounted)
 	case p.Has("limit"):
 		limit, err := strconv.ParseUint(p.Get("limit"), 10, 32)
-		if err != nil || limit < 1 || limit > fsm.MaxReceive {
-			return nil, apierror.Invalid("limit", "be a whole number from 1 to %d", fsm.MaxReceive)
+		if err != nil || limit < 1 || limit > limits.MaxReceive {
+			return nil, apierror.Invalid("limit", "be a whole number from 1 to %d", limits.MaxReceive)
 		}
 		c.Limit = uint32(limit)
 	}
@@ -43,12 +44,12 @@ func SearchOf(p url.Values) (*fsmpb.SearchJobs, error) {
 		if ok = ok && len(position) == searchCursorBytes; ok {
 			c.After, counted = binary.BigEndian.Uint64(position), binary.BigEndian.Uint32(position[8:])
 		}
-		if !ok || c.After > math.MaxInt64 || counted >= fsm.MaxCounted {
+		if !ok || c.After > math.MaxInt64 || counted >= limits.MaxCounted {
 			return nil, apierror.Invalid("after", "be the next of an earlier response")
 		}
 	}
 	if c.Count {
-		c.Limit = fsm.MaxCounted - counted
+		c.Limit = limits.MaxCounted - counted
 	}
 	return c, setFilter(c, p)
 }
@@ -59,7 +60,7 @@ func setFilter(c *fsmpb.SearchJobs, p url.Values) (err error) {
 	if p.Has("filter") {
 		filter = &MessageFilter{}
 		err := decode.Strict([]byte(p.Get("filter")), filter)
-		if fsm.HasCode(err, apierror.CodeInvalidJSON) { // its text is about a body
+		if errcode.Has(err, apierror.CodeInvalidJSON) { // its text is about a body
 			return apierror.Invalid("filter", `be one JSON object without repeated names, such as {"State": "dead"}`)
 		} else if err != nil {
 			return err
@@ -110,7 +111,7 @@ type CountedJobs struct {
 
 // CountsOf returns the response for one page of a count.
 func CountsOf(c *fsmpb.SearchJobs, found *fsmpb.SearchResult) CountedJobs {
-	out, total := CountedJobs{Counts: map[string]map[string]uint32{}}, fsm.MaxCounted-c.Limit
+	out, total := CountedJobs{Counts: map[string]map[string]uint32{}}, limits.MaxCounted-c.Limit
 	for _, one := range found.GetCounts() {
 		if out.Counts[one.Queue] == nil {
 			out.Counts[one.Queue] = map[string]uint32{}
@@ -118,7 +119,7 @@ func CountsOf(c *fsmpb.SearchJobs, found *fsmpb.SearchResult) CountedJobs {
 		out.Counts[one.Queue][StateName(one.State)] = one.Count
 		total += one.Count
 	}
-	if total < fsm.MaxCounted {
+	if total < limits.MaxCounted {
 		out.Next = SearchCursor(found.GetNext(), total)
 	} else {
 		out.More = found.GetNext() != 0

@@ -9,8 +9,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 )
@@ -37,7 +39,7 @@ type replayTime struct {
 // encodeReplayMs validates the time. A long one is shortened, so that a long run can still save its step.
 func (in replayTime) encodeReplayMs(prefix string) (uint32, error) {
 	ms, err := in.ReplayMs.Between(prefix+"ReplayMs", 0, math.MaxInt64, 0)
-	return uint32(min(ms, fsm.MaxReplayMS)), err
+	return uint32(min(ms, limits.MaxReplayMS)), err
 }
 
 // encode validates the step. prefix precedes field names in error messages.
@@ -54,7 +56,7 @@ func (in *SavedStep) encode(prefix string) (*fsmpb.Step, error) {
 		out.Value = *in.Value
 	}
 	if in.Error != nil {
-		if out.Error, err = in.Error.Within(prefix+"Error", fsm.MaxErrorBytes); err != nil {
+		if out.Error, err = in.Error.Within(prefix+"Error", limits.MaxErrorBytes); err != nil {
 			return nil, err
 		}
 	}
@@ -73,17 +75,17 @@ func (in *SavedStep) encode(prefix string) (*fsmpb.Step, error) {
 
 // checkStepName validates the name of a step, a wait or a signal.
 func checkStepName(field, name string) error {
-	if name == "" || len(name) > fsm.MaxStepNameBytes {
-		return apierror.Invalid(field, "be 1 to %d bytes; this one has %d", fsm.MaxStepNameBytes, len(name))
+	if name == "" || len(name) > limits.MaxStepNameBytes {
+		return apierror.Invalid(field, "be 1 to %d bytes; this one has %d", limits.MaxStepNameBytes, len(name))
 	}
 	return nil
 }
 
 // checkStepValue validates the value of a step or a signal.
 func checkStepValue(field, value string) error {
-	if len(value) > fsm.MaxStepBytes {
+	if len(value) > limits.MaxStepBytes {
 		return apierror.Invalid(field, "be at most %d bytes; this one has %d. Store a large value elsewhere, and pass its address",
-			fsm.MaxStepBytes, len(value))
+			limits.MaxStepBytes, len(value))
 	}
 	return nil
 }
@@ -148,11 +150,11 @@ func StepsOf(all []*fsmpb.Step) []StepView {
 		if e.Kind == fsmpb.StepKind_STOP {
 			out[i].Ends = stepKindNames[e.Ends]
 		}
-		for hash := range slices.Chunk(e.Hashes, fsm.ItemHashBytes) {
+		for hash := range slices.Chunk(e.Hashes, limits.ItemHashBytes) {
 			out[i].Hashes = append(out[i].Hashes, hex.EncodeToString(hash))
 		}
 		for _, number := range e.Children {
-			out[i].Children = append(out[i].Children, fsm.MessageID(number))
+			out[i].Children = append(out[i].Children, jobid.Format(number))
 		}
 		if e.Kind == fsmpb.StepKind_CHILD {
 			out[i].Index = &e.Index
@@ -190,7 +192,7 @@ func parentOf(p *fsmpb.Parent) *ParentView {
 	if p == nil {
 		return nil
 	}
-	return &ParentView{Queue: p.Queue, ID: fsm.MessageID(p.Number), Index: p.Index, Call: p.Call}
+	return &ParentView{Queue: p.Queue, ID: jobid.Format(p.Number), Index: p.Index, Call: p.Call}
 }
 
 // SignalFields are the fields of a signal, in a request and on a stream.
@@ -224,7 +226,7 @@ func (in *SignalFields) encode(given []string, action string) (*fsmpb.SignalMess
 		return nil, err
 	}
 	out := &fsmpb.SignalMessage{Job: &fsmpb.Receipt{Key: in.Key, Group: in.Group, Version: in.Version}, Name: in.Name, Value: in.Value}
-	out.Job.Number, _ = fsm.ParseMessageID(in.ID)
+	out.Job.Number, _ = jobid.Parse(in.ID)
 	key, err := idempotencyKey(given, action, nil, nil)
 	if key != nil {
 		h := sha256.New()
@@ -245,7 +247,7 @@ type SignalRequest struct {
 
 // SignalError gives a missing job its own sentence, because the usual ones suggest fields that a signal does not have.
 func SignalError(c *fsmpb.SignalMessage, err error) error {
-	if e, ok := errors.AsType[*fsm.Error](err); ok && e.PublicCode() == fsm.CodeMessageNotFound {
+	if e, ok := errors.AsType[*errcode.Error](err); ok && e.PublicCode() == errcode.MessageNotFound {
 		e.Code = apierror.CodeNoJobToSignal
 		if c.Stop {
 			e.Code = apierror.CodeNoJobToStop

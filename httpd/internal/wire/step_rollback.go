@@ -4,8 +4,9 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 )
@@ -43,9 +44,9 @@ func (in RollbackOptions) encodeOptions(prefix string, clock Clock) (*fsmpb.Roll
 		return nil, apierror.Invalid(field+".Queue", "be the name of a queue, %s", decode.QueueNameRule)
 	case job.ReadyAt != nil:
 		return nil, apierror.Invalid(field+".ReadyAt", "not be given. Use DelaySeconds, which counts from the rollback")
-	case job.Size() > fsm.MaxStepBytes:
+	case job.Size() > limits.MaxStepBytes:
 		return nil, apierror.Invalid(field, "have at most %d bytes; this one has %d. Pass only the key of what it undoes",
-			fsm.MaxStepBytes, job.Size())
+			limits.MaxStepBytes, job.Size())
 	}
 	var one Outgoing
 	if err := one.Add(&job.SendFields, field+".", clock); err != nil {
@@ -88,7 +89,7 @@ func CompensatedOf(c *fsmpb.Compensated) *CompensatedView {
 	if c == nil {
 		return nil
 	}
-	out := &CompensatedView{Queue: c.Queue, ID: fsm.MessageID(c.Job), Step: c.Step, Reason: c.Reason}
+	out := &CompensatedView{Queue: c.Queue, ID: jobid.Format(c.Job), Step: c.Step, Reason: c.Reason}
 	if len(c.Values) == 1 {
 		out.Value, out.Meta = c.Values[0].Value, c.Values[0].Meta
 	}

@@ -1,8 +1,8 @@
 package wire
 
 import (
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 )
@@ -40,14 +40,14 @@ func (in *StopRequest) StopTask() (*fsmpb.CreateTask, error) {
 	case task.Filter.GetState() > fsmpb.MessageState_DEAD:
 		return nil, apierror.Invalid("Filter.State", "not be %s, because finished jobs cannot be stopped", StateName(task.Filter.GetState()))
 	}
-	reason, err := in.Reason.Within("Reason", fsm.MaxStopReasonBytes)
+	reason, err := in.Reason.Within("Reason", limits.MaxStopReasonBytes)
 	task.Stop = &fsmpb.SignalMessage{Stop: true, Value: reason, BeforeCommit: in.BeforeCommit}
 	return task, err
 }
 
 // Encode validates the stop, which travels as a signal. given are the idempotency keys of the request.
 func (in *StopFields) Encode(given []string) (*fsmpb.SignalMessage, error) {
-	reason, err := in.Reason.Within("Reason", fsm.MaxStopReasonBytes)
+	reason, err := in.Reason.Within("Reason", limits.MaxStopReasonBytes)
 	if err != nil {
 		return nil, err
 	}

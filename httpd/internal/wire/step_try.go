@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 )
@@ -59,7 +59,7 @@ func (in *NewTry) encode(prefix string) (*fsmpb.Try, error) {
 	if err != nil {
 		return nil, err
 	}
-	reason, err := in.Error.Within(prefix+"Error", fsm.MaxErrorBytes)
+	reason, err := in.Error.Within(prefix+"Error", limits.MaxErrorBytes)
 	return &fsmpb.Try{
 		Name: in.Name, Count: uint32(count), Error: reason, ReplayMs: replayMs, Cancelled: in.Cancelled,
 		Attempts: uint32(min(attempts, math.MaxInt32)),

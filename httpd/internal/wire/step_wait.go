@@ -7,8 +7,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 )
@@ -31,12 +32,12 @@ type JobWait struct {
 	replayTime
 }
 
-// children is a JSON array of at most fsm.MaxChildren elements.
+// children is a JSON array of at most limits.MaxChildren elements.
 type children []SendFields
 
 // UnmarshalJSONFrom implements json.UnmarshalerFrom.
 func (l *children) UnmarshalJSONFrom(d *jsontext.Decoder) error {
-	return decode.ReadList(d, (*[]SendFields)(l), fsm.MaxChildren)
+	return decode.ReadList(d, (*[]SendFields)(l), limits.MaxChildren)
 }
 
 // Size returns how many bytes of the children count towards the limit of a request. w can be nil.
@@ -60,7 +61,7 @@ func (m *MessageReturn) addSteps(out *fsmpb.MessageReturn, field func(name strin
 		}
 		out.FailedStep = *m.FailedStep
 	}
-	signal, err := m.FailedSignal.Between(field("FailedSignal"), 1, fsm.MaxDeadLetterSteps+fsm.MaxSteps, 0)
+	signal, err := m.FailedSignal.Between(field("FailedSignal"), 1, limits.MaxDeadLetterSteps+limits.MaxSteps, 0)
 	switch out.FailedSignal = uint32(signal); {
 	case err != nil:
 		return err
@@ -87,7 +88,7 @@ func (m *MessageReturn) addSteps(out *fsmpb.MessageReturn, field func(name strin
 func (w *JobWait) encode(delayS *uint32, field func(name string) string, clock Clock) (*fsmpb.Wait, error) {
 	out := &fsmpb.Wait{Kind: fsmpb.StepKind(slices.Index(stepKindNames, w.Kind)), Name: w.Name, Queue: w.Queue, Parallel: w.Parallel}
 	out.Postpone, out.Progress, out.OtherNames, out.Stoppable = w.Postpone, w.Progress, w.OtherNames, w.Stoppable
-	read, err := w.Read.Between(field("Wait.Read"), 1, fsm.MaxDeadLetterSteps+fsm.MaxSteps, 0)
+	read, err := w.Read.Between(field("Wait.Read"), 1, limits.MaxDeadLetterSteps+limits.MaxSteps, 0)
 	if err := cmp.Or(err, checkProgress(field, "Wait.Progress", w.Progress), checkStepValue(field("Wait.Meta"), w.Meta)); err != nil {
 		return nil, err
 	}
@@ -104,14 +105,14 @@ func (w *JobWait) encode(delayS *uint32, field func(name string) string, clock C
 		return nil, apierror.Invalid(field("Wait.Kind"), "be call, because the wait has OnRollback or Commit")
 	case !isCall && w.Postpone:
 		return nil, apierror.Invalid(field("Wait.Postpone"), "be given only with a call")
-	case len(w.OtherNames) >= fsm.MaxWaitNames || len(w.OtherNames) > 0 && out.Kind != fsmpb.StepKind_SIGNAL:
-		return nil, apierror.Invalid(field("Wait.OtherNames"), "have at most %d names, and be given only with the kind signal", fsm.MaxWaitNames-1)
+	case len(w.OtherNames) >= limits.MaxWaitNames || len(w.OtherNames) > 0 && out.Kind != fsmpb.StepKind_SIGNAL:
+		return nil, apierror.Invalid(field("Wait.OtherNames"), "have at most %d names, and be given only with the kind signal", limits.MaxWaitNames-1)
 	case isCall && delayS != nil && *delayS == 0:
 		return nil, apierror.Invalid(field("DelaySeconds"), "be at least 1, because it is the timeout of a call")
 	case isCall && !decode.IsQueueName(w.Queue):
 		return nil, apierror.Invalid(field("Wait.Queue"), "be the name of a queue, %s", decode.QueueNameRule)
 	case isCall && len(w.Children) == 0:
-		return nil, apierror.Invalid(field("Wait.Children"), "be an array of 1 to %d elements", fsm.MaxChildren)
+		return nil, apierror.Invalid(field("Wait.Children"), "be an array of 1 to %d elements", limits.MaxChildren)
 	}
 	if err := checkStepName(field("Wait.Name"), w.Name); err != nil {
 		return nil, err
@@ -142,7 +143,7 @@ func (w *JobWait) encode(delayS *uint32, field func(name string) string, clock C
 
 // CallError gives the children of a call their own sentences, because they share their codes with follow-up jobs and moves.
 func CallError(err error) error {
-	e, ok := errors.AsType[*fsm.Error](err)
+	e, ok := errors.AsType[*errcode.Error](err)
 	if !ok {
 		return err
 	}
@@ -151,9 +152,9 @@ func CallError(err error) error {
 		e.FollowUp = 0
 		_, _, reason := apierror.Explain(e)
 		e.Detail = fmt.Sprintf("Nothing was changed, because Wait.Children[%d] cannot be sent. %s", child-1, reason)
-	case e.Code == fsm.CodeTargetFull:
+	case e.Code == errcode.TargetFull:
 		e.Code = apierror.CodeChildrenBlocked
-	case e.Code == fsm.CodeTargetNotFound:
+	case e.Code == errcode.TargetNotFound:
 		e.Code = apierror.CodeChildrenNoQueue
 	}
 	return e

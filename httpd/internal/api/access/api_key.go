@@ -8,8 +8,10 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fastqueue/fastqueue/auth"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/access"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/httpd/internal/api"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
@@ -20,7 +22,7 @@ import (
 type APIKeyView struct {
 	ID        string          `json:"id"`
 	Name      string          `json:"name"`
-	Can       rights          `json:"can"`
+	Can       rightList          `json:"can"`
 	Hint      string          `json:"hint"` // the first characters of the key
 	Created   wire.Timestamp  `json:"created"`
 	CreatedBy string          `json:"created_by"` // name of a user, who may be deleted
@@ -46,7 +48,7 @@ func viewOfAPIKey(k *fsmpb.APIKey, now time.Time) APIKeyView {
 // NewAPIKey is the JSON of an API key to create.
 type NewAPIKey struct {
 	Name string         `json:"name"`
-	Can  rights         `json:"can"`
+	Can  rightList         `json:"can"`
 	Days decode.Integer `json:"expires_in_days"`
 	SQS  bool           `json:"sqs,case:strict"`
 	Key  *string        `json:"key,case:strict"` // nil: the node generates one
@@ -63,8 +65,8 @@ type CreatedAPIKey struct {
 // Check validates the request, and returns after how many days the key expires.
 func (in *NewAPIKey) Check() (days int64, err error) {
 	name := in.Name
-	if name == "" || len(name) > fsm.MaxAPIKeyNameBytes || name != strings.TrimSpace(name) || strings.ContainsFunc(name, decode.IsUnseen) {
-		return 0, apierror.Invalid("name", "be 1 to %d bytes without control or format characters and without spaces at its ends", fsm.MaxAPIKeyNameBytes)
+	if name == "" || len(name) > limits.MaxAPIKeyNameBytes || name != strings.TrimSpace(name) || strings.ContainsFunc(name, decode.IsUnseen) {
+		return 0, apierror.Invalid("name", "be 1 to %d bytes without control or format characters and without spaces at its ends", limits.MaxAPIKeyNameBytes)
 	}
 	if in.Can == nil {
 		return 0, apierror.Invalid("can", `be given: an array with the rights of the key, such as ["send orders"] or ["manage *"]`)
@@ -72,7 +74,7 @@ func (in *NewAPIKey) Check() (days int64, err error) {
 	if err := checkKeyRights(in.Can); err != nil {
 		return 0, err
 	}
-	return in.Days.Between("expires_in_days", 0, fsm.MaxAPIKeyDays, 0)
+	return in.Days.Between("expires_in_days", 0, limits.MaxAPIKeyDays, 0)
 }
 
 // secret returns the key of the request, or else a new one. Only admins can choose a key.
@@ -107,14 +109,14 @@ func (h *Handlers) CreateAPIKey(ctx context.Context, r *api.Request) (any, error
 			Name: in.Name, Hash: hash, Hint: hint, Can: in.Can, ExpiresInDays: uint32(days), NoSqs: !in.SQS,
 		}},
 	})
-	if in.Key != nil && fsm.HasCode(err, fsm.CodeInvalid) { // all other fields have been checked
+	if in.Key != nil && errcode.Has(err, errcode.Invalid) { // all other fields have been checked
 		return nil, apierror.Invalid("key", "differ from all API keys that exist")
 	}
 	if err != nil {
 		return nil, err
 	}
 	out := CreatedAPIKey{Key: text, APIKeyView: viewOfAPIKey(result.GetApiKey(), h.Clock.Now())}
-	out.Fingerprint = fsm.KeyFingerprint(hash)
+	out.Fingerprint = access.KeyFingerprint(hash)
 	if out.SQS {
 		out.AccessKeyID, out.Secret = auth.AccessKey(result.GetApiKey().GetId(), hash)
 	}
@@ -123,7 +125,7 @@ func (h *Handlers) CreateAPIKey(ctx context.Context, r *api.Request) (any, error
 
 // APIKeyChange is the JSON of PATCH /v1/auth/api-keys/{id}. Missing fields stay unchanged.
 type APIKeyChange struct {
-	Can  rights         `json:"can"`
+	Can  rightList         `json:"can"`
 	Days decode.Integer `json:"expires_in_days"` // from now on; 0: never
 	SQS  *bool          `json:"sqs,case:strict"` // only false
 }
@@ -137,7 +139,7 @@ func (h *Handlers) UpdateAPIKey(ctx context.Context, r *api.Request) (any, error
 	if err := checkKeyRights(in.Can); err != nil {
 		return nil, err
 	}
-	days, err := in.Days.Between("expires_in_days", 0, fsm.MaxAPIKeyDays, 0)
+	days, err := in.Days.Between("expires_in_days", 0, limits.MaxAPIKeyDays, 0)
 	if err != nil {
 		return nil, err
 	}
@@ -162,7 +164,7 @@ func (h *Handlers) UpdateAPIKey(ctx context.Context, r *api.Request) (any, error
 func apiKeyInPath(r *api.Request) (uint64, error) {
 	id, ok := api.ParseID(r.Param("id"))
 	if !ok {
-		return 0, &fsm.Error{Code: fsm.CodeAPIKeyNotFound, Detail: "API key not found: the id in the path must be a whole number, as GET /v1/auth/api-keys shows it."}
+		return 0, &errcode.Error{Code: errcode.APIKeyNotFound, Detail: "API key not found: the id in the path must be a whole number, as GET /v1/auth/api-keys shows it."}
 	}
 	return id, nil
 }

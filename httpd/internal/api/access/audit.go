@@ -3,8 +3,8 @@ package access
 import (
 	"context"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
 	"github.com/fastqueue/fastqueue/httpd/internal/api"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/wire"
@@ -39,7 +39,7 @@ func viewOfAudit(r *fsmpb.AuditRecord) AuditView {
 		Changes: r.GetChanges(),
 	}
 	for _, number := range r.GetJobs() {
-		v.Jobs = append(v.Jobs, fsm.MessageID(number))
+		v.Jobs = append(v.Jobs, jobid.Format(number))
 	}
 	if r.GetApiKey() != 0 {
 		v.APIKey = api.FormatID(r.GetApiKey())

@@ -12,8 +12,10 @@ import (
 	"strings"
 
 	"github.com/fastqueue/fastqueue/auth"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/access"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/httpd/internal/api"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
@@ -42,7 +44,7 @@ type issuerFields struct {
 // IssuerRule is the JSON of a rule that gives rights to the tokens with some claims.
 type IssuerRule struct {
 	Claims map[string]string `json:"claims"`
-	Can    rights            `json:"can"`
+	Can    rightList            `json:"can"`
 }
 
 // NewIssuer is the JSON of PUT /v1/auth/issuers/{name}.
@@ -76,7 +78,7 @@ func viewOfIssuer(i *fsmpb.Issuer) IssuerView {
 	}
 	if i.GetClientSecret() != "" {
 		hash := sha256.Sum256([]byte(i.GetClientSecret()))
-		out.Fingerprint = fsm.KeyFingerprint(hash[:])
+		out.Fingerprint = access.KeyFingerprint(hash[:])
 	}
 	return out
 }
@@ -107,8 +109,8 @@ func (in *NewIssuer) check() error {
 		return apierror.Invalid("scopes", "be an array of at most %d words", maxScopes)
 	case in.ClientSecret != nil && len(*in.ClientSecret) > maxIssuerTextBytes:
 		return apierror.Invalid("client_secret", "be at most %d bytes", maxIssuerTextBytes)
-	case in.Rules == nil || len(in.Rules) > fsm.MaxIssuerRules:
-		return apierror.Invalid("rules", "be an array of at most %d objects with claims and can", fsm.MaxIssuerRules)
+	case in.Rules == nil || len(in.Rules) > limits.MaxIssuerRules:
+		return apierror.Invalid("rules", "be an array of at most %d objects with claims and can", limits.MaxIssuerRules)
 	}
 	return nil
 }
@@ -171,7 +173,7 @@ func (h *Handlers) PutIssuer(ctx context.Context, r *api.Request) (any, error) {
 func (h *Handlers) DeleteIssuer(ctx context.Context, r *api.Request) (any, error) {
 	name := r.Param("name")
 	if !isIssuerName(name) {
-		return nil, &fsm.Error{Code: fsm.CodeIssuerNotFound}
+		return nil, &errcode.Error{Code: errcode.IssuerNotFound}
 	}
 	_, err := r.Caller.Propose(ctx, &fsmpb.Command{Op: &fsmpb.Command_DeleteIssuer{DeleteIssuer: &fsmpb.DeleteIssuer{Name: name}}})
 	return nil, err

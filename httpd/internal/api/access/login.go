@@ -7,7 +7,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/fastqueue/fastqueue/auth"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/httpd/internal/api"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
@@ -94,10 +94,10 @@ type NamedUser struct {
 // password.
 func (h *Handlers) VerifyPassword(ctx context.Context, r *api.Request, name, password string) (*fsmpb.Principal, error) {
 	user, err := h.Auth.VerifyPassword(ctx, r.HTTP, name, password)
-	if err == nil || fsm.HasCode(err, auth.CodeInvalidCredentials, auth.CodeTooManyAttempts) {
+	if err == nil || errcode.Has(err, auth.CodeInvalidCredentials, auth.CodeTooManyAttempts) {
 		h.Metrics.Attempted(auth.ByPassword, err == nil)
 	}
-	if fsm.HasCode(err, auth.CodeInvalidCredentials) {
+	if errcode.Has(err, auth.CodeInvalidCredentials) {
 		h.logWrongPassword(r, name)
 	}
 	return user, err

@@ -5,26 +5,27 @@ import (
 	"encoding/json/v2"
 	"slices"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
+	"github.com/fastqueue/fastqueue/fsm/rights"
 	"github.com/fastqueue/fastqueue/httpd/internal/api"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 )
 
-// rights is a list of rights. Its JSON is an array of strings such as "receive orders-*".
-type rights []*fsmpb.Right
+// rightList is a list of rights. Its JSON is an array of strings such as "receive orders-*".
+type rightList []*fsmpb.Right
 
 // UnmarshalJSONFrom implements json.UnmarshalerFrom. null is a missing field, and an empty array is not.
-func (l *rights) UnmarshalJSONFrom(d *jsontext.Decoder) error {
+func (l *rightList) UnmarshalJSONFrom(d *jsontext.Decoder) error {
 	field, missing := d.StackPointer(), d.PeekKind() == 'n'
 	var texts []string
-	if err := decode.ReadList(d, &texts, fsm.MaxRights); err != nil || missing {
+	if err := decode.ReadList(d, &texts, limits.MaxRights); err != nil || missing {
 		return err
 	}
-	*l = make(rights, 0, len(texts))
+	*l = make(rightList, 0, len(texts))
 	for _, text := range texts {
-		r, ok := fsm.ParseRight(text)
+		r, ok := rights.Parse(text)
 		if !ok {
 			return &decode.FieldError{Field: field, Allowed: `be an array of rights, such as "look *", "send emails", "receive orders-*", "manage team-a*", "backup" or "admin"`}
 		}
@@ -34,25 +35,25 @@ func (l *rights) UnmarshalJSONFrom(d *jsontext.Decoder) error {
 }
 
 // MarshalJSONTo implements json.MarshalerTo.
-func (l rights) MarshalJSONTo(e *jsontext.Encoder) error {
+func (l rightList) MarshalJSONTo(e *jsontext.Encoder) error {
 	texts := make([]string, len(l))
 	for i, r := range l {
-		texts[i] = fsm.RightText(r)
+		texts[i] = rights.Text(r)
 	}
 	return json.MarshalEncode(e, texts)
 }
 
 // defaultRights returns the rights of a new user if the request does not name them. If the caller may register without an
 // admin, the user can create and share queues, so that the requests of the original API work.
-func (h *Handlers) defaultRights(r *api.Request) rights {
+func (h *Handlers) defaultRights(r *api.Request) rightList {
 	if h.IsRegistrationOpen(r) {
-		return rights{{Verb: fsmpb.Verb_MANAGE, Pattern: fsm.RegisteredQueues}}
+		return rightList{{Verb: fsmpb.Verb_MANAGE, Pattern: rights.RegisteredQueues}}
 	}
 	return nil
 }
 
 // checkKeyRights rejects what API keys cannot have.
-func checkKeyRights(can rights) error {
+func checkKeyRights(can rightList) error {
 	if can != nil && len(can) == 0 || slices.ContainsFunc(can, func(r *fsmpb.Right) bool { return r.Verb == fsmpb.Verb_ADMIN }) {
 		return apierror.Invalid("can", "have at least one right, and not admin, which only users can have")
 	}

@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"github.com/fastqueue/fastqueue/auth"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/httpd/internal/api"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
@@ -17,7 +17,7 @@ import (
 type NewUser struct {
 	Username string `json:"username"`
 	Password string `json:"password"`
-	Can      rights `json:"can"`
+	Can      rightList `json:"can"`
 }
 
 // RegisterUser creates a user. The request needs an admin's credential if it names the rights, or if
@@ -54,7 +54,7 @@ func (h *Handlers) RegisterUser(ctx context.Context, r *api.Request) (any, error
 // checks the right again.
 func (h *Handlers) checkRegistrar(ctx context.Context, r *api.Request, name string) error {
 	if !auth.HasCredential(r.HTTP.Header) && !h.IsRegistrationOpen(r) {
-		return h.registrationError(r, &fsm.Error{Code: fsm.CodeForbidden})
+		return h.registrationError(r, &errcode.Error{Code: errcode.Forbidden})
 	}
 	if err := r.Identified(h.Auth.Identify(r.Ctx, r.HTTP)); err != nil {
 		return err
@@ -66,7 +66,7 @@ func (h *Handlers) checkRegistrar(ctx context.Context, r *api.Request, name stri
 // trail gets only the rejection here, because it records the command itself.
 func verifyAdmin(ctx context.Context, r *api.Request, action, user string) error {
 	err := r.Caller.Verify(ctx, api.AdminRight)
-	if fsm.HasCode(err, fsm.CodeForbidden) {
+	if errcode.Has(err, errcode.Forbidden) {
 		err = r.Caller.Authorize(ctx, api.AdminRight, action, user)
 	}
 	return err
@@ -74,10 +74,10 @@ func verifyAdmin(ctx context.Context, r *api.Request, action, user string) error
 
 // registrationError tells clients without the right admin that registration is closed.
 func (h *Handlers) registrationError(r *api.Request, err error) error {
-	if !fsm.HasCode(err, fsm.CodeForbidden) || h.IsRegistrationOpen(r) {
+	if !errcode.Has(err, errcode.Forbidden) || h.IsRegistrationOpen(r) {
 		return err
 	}
-	return &fsm.Error{Code: apierror.CodeRegistrationClosed, Cause: errors.Unwrap(err),
+	return &errcode.Error{Code: apierror.CodeRegistrationClosed, Cause: errors.Unwrap(err),
 		Detail: "Registration is closed: only admins create users. Ask one, or send an admin's credential with the request."}
 }
 
@@ -89,7 +89,7 @@ type UserList struct {
 // UserView is the JSON of a user.
 type UserView struct {
 	Username string          `json:"username"`
-	Can      rights          `json:"can"`
+	Can      rightList          `json:"can"`
 	Created  *wire.Timestamp `json:"created"` // null: unknown
 }
 
@@ -117,13 +117,13 @@ func (h *Handlers) ListUsers(ctx context.Context, r *api.Request) (any, error) {
 
 // UserChange is the JSON of PATCH /v1/auth/users/{name}.
 type UserChange struct {
-	Can rights `json:"can"`
+	Can rightList `json:"can"`
 }
 
 // UserRights is the response to PATCH /v1/auth/users/{name}.
 type UserRights struct {
 	Username string `json:"username"`
-	Can      rights `json:"can"`
+	Can      rightList `json:"can"`
 }
 
 // SetRights replaces the rights of a user.
@@ -137,7 +137,7 @@ func (h *Handlers) SetRights(ctx context.Context, r *api.Request) (any, error) {
 	}
 	name := r.Param("name")
 	if !decode.IsUserName(name) {
-		return nil, &fsm.Error{Code: fsm.CodeUserNotFound}
+		return nil, &errcode.Error{Code: errcode.UserNotFound}
 	}
 	result, err := r.Caller.Propose(ctx, &fsmpb.Command{
 		Op: &fsmpb.Command_SetRights{SetRights: &fsmpb.SetRights{Name: name, Can: in.Can}},
@@ -152,7 +152,7 @@ func (h *Handlers) SetRights(ctx context.Context, r *api.Request) (any, error) {
 func (h *Handlers) RemoveUser(ctx context.Context, r *api.Request) (any, error) {
 	name := r.Param("name")
 	if !decode.IsUserName(name) {
-		return nil, &fsm.Error{Code: fsm.CodeUserNotFound}
+		return nil, &errcode.Error{Code: errcode.UserNotFound}
 	}
 	_, err := r.Caller.Propose(ctx, &fsmpb.Command{Op: &fsmpb.Command_DeleteUser{DeleteUser: &fsmpb.DeleteUser{Name: name}}})
 	return nil, err
@@ -164,7 +164,7 @@ type CallerView struct {
 	APIKey   string   `json:"api_key,omitempty"`    // name
 	APIKeyID string   `json:"api_key_id,omitempty"` // several keys can have the same name
 	Issuer   string   `json:"issuer,omitempty"`     // that has signed the token; username then names its subject
-	Can      rights   `json:"can"`
+	Can      rightList   `json:"can"`
 	Admins   []string `json:"admins,omitempty"` // whom to ask for more rights; not for API keys
 }
 
@@ -241,7 +241,7 @@ func (h *Handlers) ResetPassword(ctx context.Context, r *api.Request) (any, erro
 		return nil, err
 	}
 	if !decode.IsUserName(in.Username) {
-		return nil, &fsm.Error{Code: fsm.CodeUserNotFound}
+		return nil, &errcode.Error{Code: errcode.UserNotFound}
 	}
 	reset := &fsmpb.ResetPassword{Name: in.Username}
 	var err error

@@ -6,8 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
+	"github.com/fastqueue/fastqueue/fsm/rights"
 	"github.com/fastqueue/fastqueue/httpd/internal/api"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
@@ -15,7 +16,7 @@ import (
 )
 
 // maxSkipped keeps the sum of all advances far from the limit of time.Duration.
-const maxSkipped = 10 * fsm.MaxDelay
+const maxSkipped = 10 * limits.MaxDelay
 
 // ClockAdvance is the JSON of POST /v1/cluster/advance.
 type ClockAdvance struct {
@@ -32,11 +33,11 @@ type AdvancedClock struct {
 // AdvanceClock answers POST /v1/cluster/advance.
 func (h *Handlers) AdvanceClock(ctx context.Context, r *api.Request) (any, error) {
 	var in ClockAdvance
-	right := &fsmpb.Right{Verb: fsmpb.Verb_MANAGE, Pattern: fsm.AnyQueue}
+	right := &fsmpb.Right{Verb: fsmpb.Verb_MANAGE, Pattern: rights.AnyQueue}
 	if err := cmp.Or(r.Caller.Verify(ctx, right), decode.Optional(r.Body, &in)); err != nil {
 		return nil, err
 	}
-	longest := min(fsm.MaxDelay, maxSkipped-h.TestNode.Skipped())
+	longest := min(limits.MaxDelay, maxSkipped-h.TestNode.Skipped())
 	in.Seconds.Given = true // a missing value is invalid
 	seconds, badSeconds := in.Seconds.Between("seconds", 0, int64(longest.Seconds()), 0)
 	timeout, badTimeout := in.Timeout.Between("timeout_seconds", 1, 3600, 30)

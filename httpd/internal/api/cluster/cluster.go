@@ -6,6 +6,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/httpd/internal/api"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
@@ -48,7 +49,7 @@ func authorizeFor(ctx context.Context, r *api.Request, action, node string) erro
 		return err
 	}
 	if !possible {
-		return &fsm.Error{Code: cluster.CodeMemberNotFound}
+		return &errcode.Error{Code: cluster.CodeMemberNotFound}
 	}
 	return nil
 }

@@ -7,8 +7,9 @@ import (
 	"slices"
 
 	"github.com/fastqueue/fastqueue/cluster"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/httpd/internal/api"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 	"github.com/fastqueue/fastqueue/httpd/internal/wire"
@@ -35,7 +36,7 @@ func (h *Handlers) CreateJoinToken(ctx context.Context, r *api.Request) (any, er
 	if err := decode.Optional(r.Body, &in); err != nil {
 		return nil, err
 	}
-	seconds, err := in.Seconds.Between("expires_in_seconds", 0, fsm.MaxJoinKeySeconds, joinTokenSeconds)
+	seconds, err := in.Seconds.Between("expires_in_seconds", 0, limits.MaxJoinKeySeconds, joinTokenSeconds)
 	if err != nil {
 		return nil, err
 	}
@@ -111,7 +112,7 @@ const maxJoinTokenIDBytes = 64
 func (h *Handlers) RevokeJoinToken(ctx context.Context, r *api.Request) (any, error) {
 	id := r.Param("id")
 	if len(id) > maxJoinTokenIDBytes || !decode.IsWord(id, "") { // it would be in the audit trail
-		return nil, &fsm.Error{Code: fsm.CodeJoinTokenNotFound}
+		return nil, &errcode.Error{Code: errcode.JoinTokenNotFound}
 	}
 	_, err := r.Caller.Propose(ctx, &fsmpb.Command{
 		Op: &fsmpb.Command_RemoveJoinKey{RemoveJoinKey: &fsmpb.RemoveJoinKey{Id: id}},

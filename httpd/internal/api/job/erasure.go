@@ -9,8 +9,12 @@ import (
 	"slices"
 
 	"github.com/fastqueue/fastqueue/auth"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
+	"github.com/fastqueue/fastqueue/fsm/limits"
+	"github.com/fastqueue/fastqueue/fsm/query"
+	"github.com/fastqueue/fastqueue/fsm/rights"
 	"github.com/fastqueue/fastqueue/httpd/internal/api"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
@@ -51,16 +55,16 @@ const stillChanging = "changing"
 
 // keptReasons explains the kinds of remnants, and the errors of a delete.
 var keptReasons = map[string]string{
-	fsm.RemnantUnreadable: `You may not read this queue, which may have jobs of the group. Get the permission "manage" for it, or give a prefix.`,
-	fsm.RemnantNotices:    "Notices of dead jobs wait for the queue on_dead. Create that queue or make room in it, and erase again.",
-	fsm.RemnantSchedule:   "This ordinary schedule sends jobs with the group. Delete or change it, and erase again.",
-	fsm.RemnantSet:        "This set will send a job with the group. Delete the set or let it end, and erase again.",
-	stillChanging:         "New jobs of the group keep arriving. Stop whatever sends them, and erase again.",
+	query.RemnantUnreadable: `You may not read this queue, which may have jobs of the group. Get the permission "manage" for it, or give a prefix.`,
+	query.RemnantNotices:    "Notices of dead jobs wait for the queue on_dead. Create that queue or make room in it, and erase again.",
+	query.RemnantSchedule:   "This ordinary schedule sends jobs with the group. Delete or change it, and erase again.",
+	query.RemnantSet:        "This set will send a job with the group. Delete the set or let it end, and erase again.",
+	stillChanging:           "New jobs of the group keep arriving. Stop whatever sends them, and erase again.",
 
-	fsm.CodeForbidden:         `You may not delete in this queue. Get the permission "manage" for it, and erase again.`,
-	fsm.CodeIsCompensation:    "The job is a compensation, such as a refund. Let it finish, or delete it by its ID, and erase again.",
-	fsm.CodeCompensationsHeld: "The job holds compensations or is in its commit. Stop it or let it finish, and erase again.",
-	fsm.CodeServesSaga:        "The job works for a workflow with compensations or a commit. Let it finish, or delete it by its ID, and erase again.",
+	errcode.Forbidden:         `You may not delete in this queue. Get the permission "manage" for it, and erase again.`,
+	errcode.IsCompensation:    "The job is a compensation, such as a refund. Let it finish, or delete it by its ID, and erase again.",
+	errcode.CompensationsHeld: "The job holds compensations or is in its commit. Stop it or let it finish, and erase again.",
+	errcode.ServesSaga:        "The job works for a workflow with compensations or a commit. Let it finish, or delete it by its ID, and erase again.",
 }
 
 // erasureCursor is the progress of an erasure, which the client holds between two requests.
@@ -115,8 +119,8 @@ func (h *Handlers) Erase(ctx context.Context, r *api.Request) (any, error) {
 
 // cursor validates the request.
 func (in *ErasureRequest) cursor() (at erasureCursor, err error) {
-	if !input.IsLabel(in.Group, fsm.MaxGroupBytes) {
-		return at, apierror.Invalid("group", "be 1 to %d bytes of printable text", fsm.MaxGroupBytes)
+	if !input.IsLabel(in.Group, limits.MaxGroupBytes) {
+		return at, apierror.Invalid("group", "be 1 to %d bytes of printable text", limits.MaxGroupBytes)
 	}
 	if in.Prefix != nil && !decode.IsQueueName(*in.Prefix) {
 		return at, apierror.Invalid("prefix", "be the start of a queue name, %s", decode.QueueNameRule)
@@ -140,8 +144,8 @@ func (e *erasure) authorize(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	right := fsm.RightWithin(who.GetCaller().GetCan(), fsmpb.Verb_MANAGE, e.at.Prefix)
-	return e.by.Authorize(ctx, right, "erase", e.at.Prefix+fsm.AnyQueue)
+	right := query.RightWithin(who.GetCaller().GetCan(), fsmpb.Verb_MANAGE, e.at.Prefix)
+	return e.by.Authorize(ctx, right, "erase", e.at.Prefix+rights.AnyQueue)
 }
 
 func (e *erasure) keep(why, queue, id string) {
@@ -178,7 +182,7 @@ func (e *erasure) eraseSchedulePage(ctx context.Context) error {
 	list := &fsmpb.ListCustomerSchedules{Queue: e.at.Queue, Group: e.at.Group, After: e.at.AfterID, Limit: ErasedPerPage}
 	found, err := e.by.Read(ctx, &fsmpb.Query{Op: &fsmpb.Query_ListCustomerSchedules{ListCustomerSchedules: list}})
 	// The last search reports the queues that the caller may not read.
-	if err != nil && !fsm.HasCode(err, fsm.CodeForbidden) && !fsm.HasCode(err, fsm.CodeQueueNotFound) {
+	if err != nil && !errcode.Has(err, errcode.Forbidden) && !errcode.Has(err, errcode.QueueNotFound) {
 		return err
 	}
 	e.at.AfterID = found.GetSchedules().GetNext()
@@ -190,11 +194,11 @@ func (e *erasure) eraseSchedulePage(ctx context.Context) error {
 		return nil
 	}
 	result, err := e.by.Propose(ctx, &fsmpb.Command{Op: &fsmpb.Command_DeleteCustomerSchedules{DeleteCustomerSchedules: c}})
-	if fsm.HasCode(err, fsm.CodeForbidden) {
+	if errcode.Has(err, errcode.Forbidden) {
 		for _, id := range c.Ids {
-			e.keep(fsm.CodeForbidden, c.Queue, id)
+			e.keep(errcode.Forbidden, c.Queue, id)
 		}
-	} else if !fsm.HasCode(err, fsm.CodeQueueNotFound) {
+	} else if !errcode.Has(err, errcode.QueueNotFound) {
 		e.out.Schedules += result.GetDeletedSchedules()
 		return err
 	}
@@ -270,7 +274,7 @@ func (e *erasure) eraseJobPage(ctx context.Context, found *fsmpb.SearchResult) e
 	}
 	for _, job := range found.Jobs {
 		if code := refusals[jobInQueue{job.Queue, job.Number}]; code != "" && job.Number <= e.at.AfterJob { // the next search has the others again
-			e.keep(code, job.Queue, fsm.MessageID(job.Number))
+			e.keep(code, job.Queue, jobid.Format(job.Number))
 		}
 	}
 	return nil
@@ -280,19 +284,19 @@ func (e *erasure) eraseJobPage(ctx context.Context, found *fsmpb.SearchResult) e
 func (e *erasure) eraseIn(ctx context.Context, queue string, jobs []*fsmpb.Receipt, refusals map[jobInQueue]string) error {
 	c := &fsmpb.DeleteMessage{Queue: queue, Receipts: jobs, Erase: true}
 	result, err := e.by.Propose(ctx, &fsmpb.Command{Op: &fsmpb.Command_DeleteMessage{DeleteMessage: c}})
-	isForbidden := fsm.HasCode(err, fsm.CodeForbidden)
-	if err != nil && !isForbidden && !fsm.HasCode(err, fsm.CodeQueueNotFound) {
+	isForbidden := errcode.Has(err, errcode.Forbidden)
+	if err != nil && !isForbidden && !errcode.Has(err, errcode.QueueNotFound) {
 		return err
 	}
 	for i, job := range jobs {
-		code := fsm.CodeMessageNotFound
+		code := errcode.MessageNotFound
 		if isForbidden {
-			code = fsm.CodeForbidden
+			code = errcode.Forbidden
 		} else if err == nil {
 			code = result.GetDelete().GetErrors()[i].GetCode()
 		}
 		switch {
-		case code == fsm.CodeMessageNotFound:
+		case code == errcode.MessageNotFound:
 			e.at.AfterJob = min(e.at.AfterJob, job.Number-1)
 		case code != "":
 			refusals[jobInQueue{queue, job.Number}] = code

@@ -4,8 +4,10 @@ import (
 	"context"
 	"slices"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/httpd/internal/api"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
@@ -23,7 +25,7 @@ func (h *Handlers) ChangeMessageVisibility(ctx context.Context, r *api.Request) 
 	if err != nil {
 		return nil, err
 	}
-	if err := fsm.ErrorOf(changed.Errors[0]); err != nil {
+	if err := errcode.Of(changed.Errors[0]); err != nil {
 		return nil, err
 	}
 	out := deletedMessageOf(changed) // a step has sends and warnings, too
@@ -52,7 +54,7 @@ func (h *Handlers) ChangeMessageVisibilityBatch(ctx context.Context, r *api.Requ
 	var out wire.BatchResponse
 	for i, e := range changed.Errors {
 		interrupt := slices.Contains(changed.Interrupt, uint32(i))
-		out.Add(wire.BatchSuccess{ID: ids[i], Warnings: wire.WarningsOf(changed.Warnings, i), Interrupt: interrupt}, fsm.ErrorOf(e))
+		out.Add(wire.BatchSuccess{ID: ids[i], Warnings: wire.WarningsOf(changed.Warnings, i), Interrupt: interrupt}, errcode.Of(e))
 	}
 	return out, nil
 }
@@ -82,9 +84,9 @@ func (h *Handlers) changeVisibility(ctx context.Context, r *api.Request, changes
 	if err := wire.CheckOutputBytes(outputBytes); err != nil {
 		return nil, err
 	}
-	if stepBytes > fsm.MaxMessageBytes {
+	if stepBytes > limits.MaxMessageBytes {
 		return nil, apierror.Invalid("Entries", "have at most %d bytes of Step.Value and Step.Error together; these have %d",
-			fsm.MaxMessageBytes, stepBytes)
+			limits.MaxMessageBytes, stepBytes)
 	}
 	receipts, err := h.receipts(ctx, handles)
 	if err != nil {
@@ -153,7 +155,7 @@ func (h *Handlers) DeleteMessage(ctx context.Context, r *api.Request) (any, erro
 	if err != nil {
 		return nil, err
 	}
-	if err := fsm.ErrorOf(deleted.Errors[0]); err != nil {
+	if err := errcode.Of(deleted.Errors[0]); err != nil {
 		return nil, err
 	}
 	return deletedMessageOf(deleted), nil
@@ -184,7 +186,7 @@ func (h *Handlers) receipts(ctx context.Context, handles []string) ([]*fsmpb.Rec
 		return nil, err
 	}
 	receipts := make([]*fsmpb.Receipt, len(handles))
-	coder, fresh := fsm.NewReceipts(keys.GetReceiptKey()), false
+	coder, fresh := jobid.NewReceipts(keys.GetReceiptKey()), false
 	for i, handle := range handles {
 		receipt, ok := coder.Decode(handle)
 		if !ok && !fresh && handle != "" {
@@ -192,7 +194,7 @@ func (h *Handlers) receipts(ctx context.Context, handles []string) ([]*fsmpb.Rec
 			if keys, err = h.Auth.LeaderKeys(ctx); err != nil {
 				return nil, err
 			}
-			coder, fresh = fsm.NewReceipts(keys.GetReceiptKey()), true
+			coder, fresh = jobid.NewReceipts(keys.GetReceiptKey()), true
 			receipt, ok = coder.Decode(handle)
 		}
 		if !ok {
@@ -297,7 +299,7 @@ func (h *Handlers) named(ctx context.Context, names []wire.MessageName) ([]*fsmp
 		receipts[i].Version = m.Version
 		switch {
 		case m.MessageID != "":
-			receipts[i].Number, _ = fsm.ParseMessageID(m.MessageID)
+			receipts[i].Number, _ = jobid.Parse(m.MessageID)
 		case m.Key != "":
 			receipts[i].Key, receipts[i].Group, receipts[i].Ended = m.Key, m.Group, m.Ended
 		}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/cluster"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/httpd/internal/api"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
@@ -46,7 +46,7 @@ func (h *Handlers) PeekMessage(_ context.Context, r *api.Request) (any, error) {
 // Peek runs a query for messages.
 func (h *Handlers) Peek(ctx context.Context, by *auth.Caller, query *fsmpb.Query) (*fsmpb.PeekResult, error) {
 	result, err := readWaiting(ctx, by, query)
-	if e, ok := errors.AsType[*fsm.Error](err); ok && e.Code == fsm.CodeMessageNotFound && query.WaitMs > 0 {
+	if e, ok := errors.AsType[*errcode.Error](err); ok && e.Code == errcode.MessageNotFound && query.WaitMs > 0 {
 		e.Code = apierror.CodeNoJobToWaitFor
 	}
 	return result.GetPeek(), err
@@ -57,7 +57,7 @@ func readWaiting(ctx context.Context, by *auth.Caller, query *fsmpb.Query) (*fsm
 	ctx, cancel := context.WithTimeout(ctx, wire.RequestTime+time.Duration(query.WaitMs)*time.Millisecond)
 	defer cancel()
 	result, err := by.Read(ctx, query)
-	if e, ok := errors.AsType[*fsm.Error](err); ok && e.Code == cluster.CodeNoLeaderToRead {
+	if e, ok := errors.AsType[*errcode.Error](err); ok && e.Code == cluster.CodeNoLeaderToRead {
 		e.Code = cluster.CodeNoLeader // stale reads are not possible here
 	}
 	return result, err

@@ -9,6 +9,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/httpd/internal/api"
 	"github.com/fastqueue/fastqueue/httpd/internal/quota"
@@ -79,7 +80,7 @@ func (h *Handlers) Receive(r *api.Request, cmd *fsmpb.Command, wait time.Duratio
 		if err := h.undoReceive(r.Ctx, received); err != nil {
 			return nil, err
 		}
-		return nil, &fsm.Error{Code: cluster.CodeTimeout, Detail: "The client has gone; its messages were returned."}
+		return nil, &errcode.Error{Code: cluster.CodeTimeout, Detail: "The client has gone; its messages were returned."}
 	}
 	return received, nil
 }
@@ -90,9 +91,9 @@ func (h *Handlers) ReserveResponse(r *api.Request, received *fsmpb.ReceiveResult
 	text, memory := quota.JSONSize(received, deleted)
 	err := h.Responses.Reserve(r.Ctx, r.Caller.ID, &r.Held, memory)
 	if err == nil && r.Lease.IsHalfOver() {
-		err = &fsm.Error{Code: cluster.CodeTimeout, Cause: wire.ErrLate}
+		err = &errcode.Error{Code: cluster.CodeTimeout, Cause: wire.ErrLate}
 	}
-	var e *fsm.Error
+	var e *errcode.Error
 	if !errors.As(err, &e) {
 		r.Held.Text = text
 		return err

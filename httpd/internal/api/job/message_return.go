@@ -8,8 +8,9 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/httpd/internal/api"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
@@ -87,18 +88,18 @@ func (h *Handlers) returnNamed(ctx context.Context, r *api.Request, returns []wi
 		}
 		stepBytes += len(one.Wait.GetProgress()) + one.Wait.GetRollback().SizeVT() + one.Unread.SizeVT()
 		outputBytes += len(one.Output.GetText())
-		if children += len(one.Wait.GetChildren()); children > fsm.MaxBatchEntries {
-			return nil, apierror.Invalid("Entries", "have at most %d children together", fsm.MaxBatchEntries)
+		if children += len(one.Wait.GetChildren()); children > limits.MaxBatchEntries {
+			return nil, apierror.Invalid("Entries", "have at most %d children together", limits.MaxBatchEntries)
 		}
 	}
 	if err := cmp.Or(wire.CheckSize(childBytes), wire.CheckOutputBytes(outputBytes)); err != nil {
 		return nil, err
 	}
-	if errorBytes > fsm.MaxMessageBytes {
-		return nil, apierror.Invalid("Entries", "have at most %d bytes of Error together; these have %d", fsm.MaxMessageBytes, errorBytes)
+	if errorBytes > limits.MaxMessageBytes {
+		return nil, apierror.Invalid("Entries", "have at most %d bytes of Error together; these have %d", limits.MaxMessageBytes, errorBytes)
 	}
-	if stepBytes > 0 && errorBytes+stepBytes > fsm.MaxMessageBytes {
-		return nil, apierror.Invalid("Entries", "have at most %d bytes of Error, Redo and Wait.Progress together", fsm.MaxMessageBytes)
+	if stepBytes > 0 && errorBytes+stepBytes > limits.MaxMessageBytes {
+		return nil, apierror.Invalid("Entries", "have at most %d bytes of Error, Redo and Wait.Progress together", limits.MaxMessageBytes)
 	}
 	receipts, err := h.named(ctx, names)
 	if err != nil {
@@ -147,7 +148,7 @@ func keyOfCommand(key string, command *fsmpb.ReturnMessage) *fsmpb.IdempotencyKe
 func proposeReturns(ctx context.Context, r *api.Request, command *fsmpb.ReturnMessage, key string) ([]*fsmpb.ReturnedMessage, error) {
 	returned := make([]*fsmpb.ReturnedMessage, len(command.Returns))
 	waits := func(i int) bool {
-		return returned[i] == nil || returned[i].GetError().GetCode() == fsm.CodeTooManyMoves
+		return returned[i] == nil || returned[i].GetError().GetCode() == errcode.TooManyMoves
 	}
 	for left := len(returned); left > 0; {
 		next := &fsmpb.ReturnMessage{Queue: command.Queue}
@@ -160,7 +161,7 @@ func proposeReturns(ctx context.Context, r *api.Request, command *fsmpb.ReturnMe
 			next.IdempotencyKey = keyOfCommand(key, next)
 		}
 		result, err := r.Caller.Propose(ctx, &fsmpb.Command{Op: &fsmpb.Command_ReturnMessage{ReturnMessage: next}})
-		if e, ok := errors.AsType[*fsm.Error](err); ok && left < len(returned) {
+		if e, ok := errors.AsType[*errcode.Error](err); ok && left < len(returned) {
 			e.Unknown = true // the others have returned
 		}
 		if err != nil {

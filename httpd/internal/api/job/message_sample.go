@@ -4,8 +4,9 @@ import (
 	"context"
 	"math"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/httpd/internal/api"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
@@ -52,7 +53,7 @@ func (h *Handlers) SampleMessages(_ context.Context, r *api.Request) (any, error
 	}
 	defer h.Polls.Release(r.Caller.ID, 1)
 	for range SamplePages {
-		query := &fsmpb.PeekMessages{Queue: r.Queue, Limit: fsm.MaxPeekExamined, After: chosen.After}
+		query := &fsmpb.PeekMessages{Queue: r.Queue, Limit: limits.MaxPeekExamined, After: chosen.After}
 		page, err := h.Peek(r.Ctx, &r.Caller, &fsmpb.Query{Op: &fsmpb.Query_PeekMessages{PeekMessages: query}})
 		if err != nil {
 			return nil, err
@@ -67,7 +68,7 @@ func (h *Handlers) SampleMessages(_ context.Context, r *api.Request) (any, error
 	}
 	out := SampledMessages{Waiting: chosen.Waiting.Seen, Others: chosen.Others.Seen, Dead: chosen.Dead}
 	for _, number := range chosen.Fill() {
-		out.IDs = append(out.IDs, fsm.MessageID(number))
+		out.IDs = append(out.IDs, jobid.Format(number))
 	}
 	out.Next, err = chosen.Cursor()
 	return out, err

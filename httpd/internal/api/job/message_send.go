@@ -4,7 +4,9 @@ import (
 	"context"
 
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
 	"github.com/fastqueue/fastqueue/httpd/internal/api"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
@@ -31,7 +33,7 @@ func (h *Handlers) SendMessage(ctx context.Context, r *api.Request) (any, error)
 	}
 	var out wire.SentMessage
 	for _, m := range fsm.SentMessages(sent, 1) {
-		out, err = wire.SentMessageOf(m), fsm.ErrorOf(m.Error)
+		out, err = wire.SentMessageOf(m), errcode.Of(m.Error)
 	}
 	return out, err
 }
@@ -112,7 +114,7 @@ func (h *Handlers) SendMessageBatch(ctx context.Context, r *api.Request) (any, e
 	}
 	var out wire.BatchResponse
 	for i, m := range fsm.SentMessages(sent, len(o.IDs)) {
-		out.Add(wire.BatchSuccess{ID: o.IDs[i], MessageID: fsm.MessageID(m.Number), Duplicate: m.Duplicate}, fsm.ErrorOf(m.Error))
+		out.Add(wire.BatchSuccess{ID: o.IDs[i], MessageID: jobid.Format(m.Number), Duplicate: m.Duplicate}, errcode.Of(m.Error))
 	}
 	return out, nil
 }

@@ -3,8 +3,8 @@ package job
 import (
 	"context"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
 	"github.com/fastqueue/fastqueue/httpd/internal/api"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 	"github.com/fastqueue/fastqueue/httpd/internal/wire"
@@ -60,5 +60,5 @@ func (h *Handlers) proposeSignal(ctx context.Context, r *api.Request, in signalR
 	} else {
 		h.Metrics.Signalled(signal)
 	}
-	return SignalledMessage{fsm.MessageID(result.GetSignalled()), wire.WarningsOf(result.GetWarnings(), 0)}, nil
+	return SignalledMessage{jobid.Format(result.GetSignalled()), wire.WarningsOf(result.GetWarnings(), 0)}, nil
 }

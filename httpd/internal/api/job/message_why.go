@@ -9,8 +9,11 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/cluster"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
+	"github.com/fastqueue/fastqueue/fsm/limits"
+	"github.com/fastqueue/fastqueue/fsm/setting"
 	"github.com/fastqueue/fastqueue/httpd/internal/api"
 	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
@@ -21,14 +24,14 @@ func (h *Handlers) why(r *api.Request, job *fsmpb.PeekedMessage, reason *fsmpb.W
 	if reason.Blocker != "" {
 		why := &wire.Why{Cause: reason.Blocker, Blocked: true, Until: wire.TimestampOrNull(reason.UntilMs)}
 		if why.Detail = aboutBlocker(job, reason, h.Node.Now()); reason.Job != 0 {
-			why.ID, why.Queue = fsm.MessageID(reason.Job), reason.JobQueue
+			why.ID, why.Queue = jobid.Format(reason.Job), reason.JobQueue
 		}
 		switch reason.Blocker {
-		case fsm.BlockedByLimiter:
+		case errcode.BlockedByLimiter:
 			why.Queue, why.Limit = reason.Queue.GetSettings().GetLimitedBy(), reason.Limit
-		case fsm.BlockedByFullTarget:
+		case errcode.BlockedByFullTarget:
 			why.Queue = reason.Queue.GetBlockedBy().GetQueue()
-		case fsm.BlockedByWait:
+		case errcode.BlockedByWait:
 			why.Detail += h.aboutChild(r, job)
 		}
 		if job.State == fsmpb.MessageState_DELAYED && (reason.Queue.GetSettings().GetPaused() != 0 || reason.Queue.GetPause() != nil) {
@@ -144,7 +147,7 @@ func busiestNeighbour(processes []*cluster.Process, queue string) (busiest strin
 // aboutLine says which ready jobs come before a job, or returns "" if none does.
 func aboutLine(job *fsmpb.PeekedMessage, r *fsmpb.WaitReason) string {
 	ahead := jobs(r.Ahead)
-	if r.Ahead == fsm.MaxCountedAhead {
+	if r.Ahead == limits.MaxCountedAhead {
 		ahead = "at least " + ahead
 	}
 	switch {
@@ -175,43 +178,43 @@ var waitKinds = map[fsmpb.StepKind]string{
 func aboutBlocker(job *fsmpb.PeekedMessage, r *fsmpb.WaitReason, now time.Time) string {
 	settings, group := r.Queue.GetSettings(), job.Message.GetGroup()
 	left := max(time.Second, time.UnixMilli(r.UntilMs).Sub(now).Round(time.Second))
-	period := time.Duration(cmp.Or(settings.GetRatePeriodS(), uint32(fsm.QueueSettingOf("rate_period").Default))) * time.Second
+	period := time.Duration(cmp.Or(settings.GetRatePeriodS(), uint32(setting.Named("rate_period").Default))) * time.Second
 	switch r.Blocker {
-	case fsm.BlockedByClusterPause:
+	case errcode.BlockedByClusterPause:
 		return "The cluster is paused after a restore, until an admin resumes it."
-	case fsm.BlockedByKey:
+	case errcode.BlockedByKey:
 		return "Its key is in use by " + aboutOtherJob(r, "an earlier job, or by the compensations of one") + "."
-	case fsm.BlockedByWait:
+	case errcode.BlockedByWait:
 		return fmt.Sprintf("It waits for %s %q.", waitKinds[job.Waiting.GetKind()], job.Waiting.GetName())
-	case fsm.BlockedByBackoff:
+	case errcode.BlockedByBackoff:
 		return fmt.Sprintf("Its last attempt has failed, and the next one is due in %s.", left)
-	case fsm.BlockedByIsolation:
+	case errcode.BlockedByIsolation:
 		return fmt.Sprintf("It has lost a lease, so it must run alone in a worker, in case it crashes that. "+
 			"A busy worker has put it off for another %s. An idle worker would run it.", left)
-	case fsm.BlockedByDelay:
+	case errcode.BlockedByDelay:
 		return fmt.Sprintf("It is delayed for another %s.", left)
-	case fsm.BlockedByQueuePause:
+	case errcode.BlockedByQueuePause:
 		return "Its queue is paused until somebody resumes it."
-	case fsm.BlockedByJobPause:
+	case errcode.BlockedByJobPause:
 		return fmt.Sprintf("A job has paused its queue for another %s.", left)
-	case fsm.BlockedByGroupPause:
+	case errcode.BlockedByGroupPause:
 		return fmt.Sprintf("A job has paused its group %q for another %s.", group, left)
-	case fsm.BlockedByFIFO:
+	case errcode.BlockedByFIFO:
 		return fmt.Sprintf("Its FIFO group %q waits for %s.", group, aboutOtherJob(r, "an earlier job, or for the compensations of one"))
-	case fsm.BlockedByQuota:
+	case errcode.BlockedByQuota:
 		return "Its queue is over its quota, and first has to finish " + aboutOtherJob(r, "the jobs that have begun") + "."
-	case fsm.BlockedByGroupLeases:
+	case errcode.BlockedByGroupLeases:
 		return fmt.Sprintf("Its group %q has reached max_leased_per_group, which allows %s at a time.", group, jobs(settings.GetMaxLeasedPerGroup()))
-	case fsm.BlockedByGroupRate:
+	case errcode.BlockedByGroupRate:
 		return fmt.Sprintf("Its group %q has used up its rate of %s in %s, and continues in %s.",
 			group, jobs(uint64(settings.GetMaxPerPeriodPerGroup())), period, left)
-	case fsm.BlockedByLeases:
-		return fmt.Sprintf("Its queue has reached max_leased, which allows %s at a time.", jobs(cmp.Or(settings.GetMaxLeased(), fsm.MaxLeasesPerQueue)))
-	case fsm.BlockedByRate:
+	case errcode.BlockedByLeases:
+		return fmt.Sprintf("Its queue has reached max_leased, which allows %s at a time.", jobs(cmp.Or(settings.GetMaxLeased(), limits.MaxLeasesPerQueue)))
+	case errcode.BlockedByRate:
 		return fmt.Sprintf("Its queue has used up its rate of %s, and continues in %s.", aboutRates(settings, period), left)
-	case fsm.BlockedByLimiter:
+	case errcode.BlockedByLimiter:
 		return aboutLimiter(r, group, left)
-	case fsm.BlockedByFullTarget:
+	case errcode.BlockedByFullTarget:
 		target := cmp.Or(r.Queue.GetBlockedBy().GetQueue(), "another queue")
 		return "Its queue runs at most one job at a time until there is room in " + target + ", which its jobs have filled under a limiter."
 	}
@@ -249,21 +252,21 @@ func aboutOtherJob(r *fsmpb.WaitReason, unknown string) string {
 func aboutLimiter(r *fsmpb.WaitReason, group string, left time.Duration) string {
 	limiter := "limiter " + r.Queue.GetSettings().GetLimitedBy()
 	switch r.Limit {
-	case fsm.BlockedByQueuePause:
+	case errcode.BlockedByQueuePause:
 		return fmt.Sprintf("The %s is paused until somebody resumes it.", limiter)
-	case fsm.BlockedByJobPause:
+	case errcode.BlockedByJobPause:
 		return fmt.Sprintf("A job has paused the %s for another %s.", limiter, left)
-	case fsm.BlockedByLeases:
+	case errcode.BlockedByLeases:
 		return fmt.Sprintf("The queues of the %s have together reached its max_leased.", limiter)
-	case fsm.BlockedByRate:
+	case errcode.BlockedByRate:
 		return fmt.Sprintf("The %s has used up its rate, and continues in %s.", limiter, left)
-	case fsm.BlockedByGroupPause:
+	case errcode.BlockedByGroupPause:
 		return fmt.Sprintf("A job has paused the group %q in the %s for another %s.", group, limiter, left)
-	case fsm.BlockedByGroupLeases:
+	case errcode.BlockedByGroupLeases:
 		return fmt.Sprintf("Its group %q has reached max_leased_per_group of the %s.", group, limiter)
-	case fsm.BlockedByGroupRate:
+	case errcode.BlockedByGroupRate:
 		return fmt.Sprintf("Its group %q has used up its rate in the %s, and continues in %s.", group, limiter, left)
-	case fsm.BlockedByTurn:
+	case errcode.BlockedByTurn:
 		return fmt.Sprintf("The queues of the %s take turns, and another queue comes first.", limiter)
 	}
 	return fmt.Sprintf("It waits for the %s.", limiter)

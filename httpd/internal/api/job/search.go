@@ -3,8 +3,9 @@ package job
 import (
 	"context"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/httpd/internal/api"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
@@ -59,12 +60,12 @@ func findOf(p api.Parameters) (*fsmpb.FindJobs, error) {
 	case p.Has("id") && p.Has("group"):
 		return nil, apierror.Invalid("group", "be given only with key")
 	case p.Has("id"):
-		find.Number, _ = fsm.ParseMessageID(p.Get("id"))
+		find.Number, _ = jobid.Parse(p.Get("id"))
 		return find, wire.CheckMessageID("id", p.Get("id"))
-	case !input.IsLabel(find.Key, fsm.MaxKeyBytes):
-		return nil, apierror.Invalid("key", "be 1 to %d bytes of printable text", fsm.MaxKeyBytes)
-	case p.Has("group") && !input.IsLabel(find.Group, fsm.MaxGroupBytes):
-		return nil, apierror.Invalid("group", "be 1 to %d bytes of printable text", fsm.MaxGroupBytes)
+	case !input.IsLabel(find.Key, limits.MaxKeyBytes):
+		return nil, apierror.Invalid("key", "be 1 to %d bytes of printable text", limits.MaxKeyBytes)
+	case p.Has("group") && !input.IsLabel(find.Group, limits.MaxGroupBytes):
+		return nil, apierror.Invalid("group", "be 1 to %d bytes of printable text", limits.MaxGroupBytes)
 	}
 	return find, nil
 }

@@ -6,7 +6,11 @@ import (
 	"strconv"
 
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
+	"github.com/fastqueue/fastqueue/fsm/limits"
+	"github.com/fastqueue/fastqueue/fsm/query"
 	"github.com/fastqueue/fastqueue/httpd/internal/api"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
@@ -30,14 +34,14 @@ func (in *NewSet) command() (c *fsmpb.CreateSet, err error) {
 		return nil, apierror.Invalid("queue", "be the name of a queue, %s. It gets the message of the set, and its right send allows using the set", decode.QueueNameRule)
 	case m == nil:
 		return c, nil
-	case m.Size() > fsm.MaxSetBytes:
-		return nil, apierror.Invalid("message", "have at most %d bytes of MessageBody and MessageAttributes; this one has %d", fsm.MaxSetBytes, m.Size())
+	case m.Size() > limits.MaxSetBytes:
+		return nil, apierror.Invalid("message", "have at most %d bytes of MessageBody and MessageAttributes; this one has %d", limits.MaxSetBytes, m.Size())
 	case m.Key != nil:
 		return nil, apierror.Invalid("message.MessageDeduplicationId", "not be given, because a set sends its message exactly once")
 	case m.IfExists != nil:
 		return nil, apierror.Invalid("message.IfExists", "not be given, because a set sends its message exactly once")
-	case len(m.Attributes) == fsm.MaxAttributes || slices.ContainsFunc(m.Attributes, func(a *fsmpb.Attribute) bool { return a.Name == fsm.SetAttribute }):
-		return nil, apierror.Invalid("message.MessageAttributes", "have at most %d attributes and not %s, in which the set sends its counts", fsm.MaxAttributes-1, fsm.SetAttribute)
+	case len(m.Attributes) == limits.MaxAttributes || slices.ContainsFunc(m.Attributes, func(a *fsmpb.Attribute) bool { return a.Name == fsm.SetAttribute }):
+		return nil, apierror.Invalid("message.MessageAttributes", "have at most %d attributes and not %s, in which the set sends its counts", limits.MaxAttributes-1, fsm.SetAttribute)
 	}
 	c.Message, err = m.Encode("message.")
 	return c, err
@@ -67,7 +71,7 @@ type SetView struct {
 
 func viewOfSet(t *fsmpb.Set) SetView {
 	out := SetView{
-		Name: t.GetName(), Queue: t.GetQueue(), Status: "open", Sealed: t.GetSealedMs() != 0, Total: t.GetTotal(), Open: fsm.OpenMembers(t),
+		Name: t.GetName(), Queue: t.GetQueue(), Status: "open", Sealed: t.GetSealedMs() != 0, Total: t.GetTotal(), Open: query.OpenMembers(t),
 		Done: t.GetDone(), Dead: t.GetDead(), Cancelled: t.GetCancelled(), Expired: t.GetExpired(), Sends: t.GetHasMessage(),
 		Created: wire.TimestampOf(t.GetCreatedMs()), CreatedBy: t.GetCreatedBy(), Ended: wire.TimestampOrNull(t.GetEndedMs()),
 		ID: api.FormatID(t.GetId()),
@@ -81,12 +85,12 @@ func viewOfSet(t *fsmpb.Set) SetView {
 		out.Status = "sealed"
 	}
 	if t.GetMessage() != 0 {
-		out.MessageID = fsm.MessageID(t.GetMessage())
+		out.MessageID = jobid.Format(t.GetMessage())
 	}
 	for _, id := range t.GetTasks() {
 		out.Tasks = append(out.Tasks, api.FormatID(id))
 	}
-	_, out.Error = apierror.ExplainRejection(fsm.ErrorOf(t.GetError()))
+	_, out.Error = apierror.ExplainRejection(errcode.Of(t.GetError()))
 	return out
 }
 
@@ -117,7 +121,7 @@ func setInPath(r *api.Request) (string, error) {
 	if name := r.Param("name"); decode.IsQueueName(name) {
 		return name, nil
 	}
-	return "", &fsm.Error{Code: fsm.CodeSetNotFound}
+	return "", &errcode.Error{Code: errcode.SetNotFound}
 }
 
 // SealSet answers POST /v1/sets/{name}/seal.
@@ -162,7 +166,7 @@ func (h *Handlers) GetSet(ctx context.Context, r *api.Request) (any, error) {
 	query := &fsmpb.Query{}
 	if p.Has("wait") {
 		seconds, err := strconv.ParseUint(p.Get("wait"), 10, 8)
-		if most := uint64(fsm.MaxWait.Seconds()); err != nil || seconds > most || p.Get("consistency") == api.Stale {
+		if most := uint64(limits.MaxWait.Seconds()); err != nil || seconds > most || p.Get("consistency") == api.Stale {
 			return nil, apierror.Invalid("wait", "be a whole number of seconds from 0 to %d, and not be given with consistency=stale", most)
 		}
 		ctx, query.WaitMs = r.Ctx, int64(seconds)*1000

@@ -6,7 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/httpd/internal/api"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
@@ -105,7 +105,7 @@ func viewOfTask(t *fsmpb.Task) TaskView {
 	if f != nil && f.State != nil {
 		filter.State = wire.StateName(f.GetState())
 	}
-	_, reason := apierror.ExplainRejection(fsm.ErrorOf(t.GetError()))
+	_, reason := apierror.ExplainRejection(errcode.Of(t.GetError()))
 	return TaskView{
 		ID: api.FormatID(t.GetId()), Queue: t.GetCreate().GetQueue(), Action: action, Status: strings.ToLower(t.GetStatus().String()),
 		PerSecond: t.GetCreate().GetPerSecond(), Total: t.GetTotal(), Done: t.GetDone(), Skipped: t.GetSkipped(), Filter: filter,
@@ -161,7 +161,7 @@ func (h *Handlers) UpdateTask(ctx context.Context, r *api.Request) (any, error) 
 	}
 	id, ok := api.ParseID(r.Param("id"))
 	if !ok {
-		return nil, &fsm.Error{Code: fsm.CodeTaskNotFound}
+		return nil, &errcode.Error{Code: errcode.TaskNotFound}
 	}
 	update := &fsmpb.UpdateTask{Id: id, Paused: in.Paused}
 	if in.PerSecond.Given {
@@ -178,7 +178,7 @@ func (h *Handlers) UpdateTask(ctx context.Context, r *api.Request) (any, error) 
 func (h *Handlers) CancelTask(ctx context.Context, r *api.Request) (any, error) {
 	id, ok := api.ParseID(r.Param("id"))
 	if !ok {
-		return nil, &fsm.Error{Code: fsm.CodeTaskNotFound}
+		return nil, &errcode.Error{Code: errcode.TaskNotFound}
 	}
 	_, err := r.Caller.Propose(ctx, &fsmpb.Command{Op: &fsmpb.Command_CancelTask{CancelTask: &fsmpb.CancelTask{Id: id}}})
 	return nil, err

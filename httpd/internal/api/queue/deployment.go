@@ -20,7 +20,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/fastqueue/fastqueue/cluster"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/httpd/internal/api"
 	"github.com/fastqueue/fastqueue/httpd/internal/api/schedule"
@@ -101,7 +101,7 @@ func (h *Handlers) Deploy(ctx context.Context, r *api.Request) (any, error) {
 			return nil, d.withChanges(err)
 		}
 	}
-	return nil, d.withChanges(&fsm.Error{Code: cluster.CodeOverloaded,
+	return nil, d.withChanges(&errcode.Error{Code: cluster.CodeOverloaded,
 		Detail: "Another deploy keeps changing the same queues or schedules. Run only one at a time, and try again."})
 }
 
@@ -109,7 +109,7 @@ func (h *Handlers) Deploy(ctx context.Context, r *api.Request) (any, error) {
 func (d *deployment) decode() error {
 	in := &d.declared
 	if bytes.Count(d.request.Body, []byte{','}) > maxDeclaredValues {
-		return &fsm.Error{Code: fsm.CodeInvalid, Detail: fmt.Sprintf("The body must have at most %d commas. Split the App.", maxDeclaredValues)}
+		return &errcode.Error{Code: errcode.Invalid, Detail: fmt.Sprintf("The body must have at most %d commas. Split the App.", maxDeclaredValues)}
 	}
 	if err := decode.Strict(d.request.Body, in); err != nil {
 		return err
@@ -215,7 +215,7 @@ func (d *deployment) carryOut(ctx context.Context, step plan.Step) (warning stri
 
 // noteResult returns the error of a step if the deployment must end with it.
 func (d *deployment) noteResult(step plan.Step, warning string, err error) error {
-	e, _ := errors.AsType[*fsm.Error](err)
+	e, _ := errors.AsType[*errcode.Error](err)
 	switch {
 	case err == nil:
 		d.changes = append(d.changes, linesOf(step)...)
@@ -226,12 +226,12 @@ func (d *deployment) noteResult(step plan.Step, warning string, err error) error
 			d.notes = append(d.notes, fmt.Sprintf("The %s %s: %s", step.Kind, step.Name, warning))
 		}
 		return nil
-	case fsm.HasCode(err, fsm.CodeQueueExists): // the next round reads what another caller has created
+	case errcode.Has(err, errcode.QueueExists): // the next round reads what another caller has created
 		return nil
-	case fsm.HasCode(err, fsm.CodeScheduleExists) && !d.taken[step.Name]: // if it stays unseen, it belongs to a hidden queue
+	case errcode.Has(err, errcode.ScheduleExists) && !d.taken[step.Name]: // if it stays unseen, it belongs to a hidden queue
 		d.taken[step.Name] = true
 		return nil
-	case e == nil || !step.IsOptional && !(step.IsQuiet() && e.Code == fsm.CodeForbidden) || isTemporary(e):
+	case e == nil || !step.IsOptional && !(step.IsQuiet() && e.Code == errcode.Forbidden) || isTemporary(e):
 		return cannotSetUp(step.Kind, step.Name, err)
 	}
 	d.rejected[stepKey{step.Kind, step.Name, step.Wave}] = true
@@ -241,7 +241,7 @@ func (d *deployment) noteResult(step plan.Step, warning string, err error) error
 }
 
 // isTemporary is false for a full disk, because only workers can make room, and they must be able to start.
-func isTemporary(e *fsm.Error) bool {
+func isTemporary(e *errcode.Error) bool {
 	status, _, _ := apierror.Explain(e)
 	return e.Unknown || apierror.MayRetry(status) && status != http.StatusInsufficientStorage
 }
@@ -287,8 +287,8 @@ func (d *deployment) view(p *plan.Plan, steps []plan.Step, live *plan.Cluster) D
 }
 
 func errorOfProblem(p plan.Problem) error {
-	e := &fsm.Error{Code: p.Code, Names: []string{p.Text}}
-	if p.Code != fsm.CodeForbidden {
+	e := &errcode.Error{Code: p.Code, Names: []string{p.Text}}
+	if p.Code != errcode.Forbidden {
 		first, size := utf8.DecodeRuneInString(p.Text)
 		e.Detail = string(unicode.ToUpper(first)) + p.Text[size:] + "."
 	}
@@ -298,7 +298,7 @@ func errorOfProblem(p plan.Problem) error {
 // cannotSetUp adds the object to the text of an error. err can be nil.
 func cannotSetUp(kind plan.Kind, name string, err error) error {
 	advice := ""
-	if fsm.HasCode(err, fsm.CodeForbidden) {
+	if errcode.Has(err, errcode.Forbidden) {
 		advice = ` Or let an operator give the export of your App to "fastqueue apply -f -".`
 	}
 	return reworded(err, fmt.Sprintf("Cannot set up the %s %s: ", kind, decode.Clip(name)), advice)
@@ -314,7 +314,7 @@ func (d *deployment) withChanges(err error) error {
 }
 
 func reworded(err error, before, after string) error {
-	e, ok := errors.AsType[*fsm.Error](err)
+	e, ok := errors.AsType[*errcode.Error](err)
 	if !ok {
 		return err
 	}
@@ -392,11 +392,11 @@ func (c *clusterReader) readQueues(ctx context.Context) error {
 		switch {
 		case err == nil:
 			return c.addQueue(result.GetQueue())
-		case fsm.HasCode(err, fsm.CodeForbidden):
+		case errcode.Has(err, errcode.Forbidden):
 			c.mu.Lock()
 			defer c.mu.Unlock()
 			c.live.Hidden[name] = true
-		case !fsm.HasCode(err, fsm.CodeQueueNotFound):
+		case !errcode.Has(err, errcode.QueueNotFound):
 			return err
 		}
 		return nil
@@ -428,7 +428,7 @@ func (c *clusterReader) readSchedules(ctx context.Context) error {
 	}
 	err := readEach(ctx, names, func(ctx context.Context, name string) error {
 		s, err := schedule.Read(ctx, c.request.Caller.Read, name)
-		if fsm.HasCode(err, fsm.CodeScheduleNotFound) {
+		if errcode.Has(err, errcode.ScheduleNotFound) {
 			return nil
 		} else if err != nil {
 			return err

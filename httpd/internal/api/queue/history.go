@@ -4,9 +4,9 @@ import (
 	"context"
 	"slices"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/history"
+	"github.com/fastqueue/fastqueue/fsm/rights"
 	"github.com/fastqueue/fastqueue/httpd/internal/api"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
@@ -85,8 +85,8 @@ func (h *Handlers) queuesOfHistory(ctx context.Context, r *api.Request) ([]strin
 	}
 	can := found.GetCaller().GetCan()
 	isHidden := func(name string) bool {
-		if !fsm.IsSelfRegistered(can) {
-			return !fsm.Allows(can, fsmpb.Verb_LOOK, name)
+		if !rights.IsSelfRegistered(can) {
+			return !rights.Allows(can, fsmpb.Verb_LOOK, name)
 		}
 		_, err := r.Caller.ReadStale(ctx, &fsmpb.Query{Op: &fsmpb.Query_GetQueue{GetQueue: &fsmpb.GetQueue{Name: name}}})
 		return err != nil

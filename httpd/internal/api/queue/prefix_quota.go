@@ -4,8 +4,8 @@ import (
 	"context"
 	"strings"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/httpd/internal/api"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
@@ -75,7 +75,7 @@ func quotaLimit(field string, in decode.Integer) (*int64, error) {
 	if in.Quoted { // leaving out the quotes of "5GiB" would not help
 		return nil, apierror.Invalid(field, "be a whole number without quotes or a unit")
 	}
-	n, err := in.Between(field, 0, fsm.MaxQuotaValue, 0)
+	n, err := in.Between(field, 0, limits.MaxQuotaValue, 0)
 	return &n, err
 }
 

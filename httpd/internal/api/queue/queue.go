@@ -9,8 +9,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/access"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/query"
 	"github.com/fastqueue/fastqueue/httpd/internal/api"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
@@ -74,7 +75,7 @@ func (d Details) Object() Object {
 	if q.GetSelfRegistered() {
 		o = append(o, Member{"self_registered", true})
 	}
-	if err := fsm.RefusalToAdopt(q); err != nil {
+	if err := access.RefusalToAdopt(q); err != nil {
 		_, text := apierror.ExplainRejection(err)
 		o = append(o, Member{"refusal", text})
 	}
@@ -116,7 +117,7 @@ func (d Details) Object() Object {
 func (d Details) MarshalJSONTo(e *jsontext.Encoder) error { return d.Object().MarshalJSONTo(e) }
 
 func (h *Handlers) detailsOf(q *fsmpb.QueueInfo, clusterPaused bool) Details {
-	d := Details{Info: q, demand: fsm.Demand(q, clusterPaused)}
+	d := Details{Info: q, demand: query.Demand(q, clusterPaused)}
 	if q.GetOldestMs() > 0 {
 		d.oldest = h.ageOf(q.GetOldestMs())
 	}

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/httpd/internal/api"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
@@ -14,7 +14,7 @@ import (
 func (h *Handlers) countLosses(ctx context.Context, r *api.Request, retentionS uint32) (*fsmpb.Losses, error) {
 	count := &fsmpb.CountLosses{Queue: r.Queue, RetentionS: retentionS, NowMs: h.Node.Now().UnixMilli()}
 	result, err := r.Caller.Read(ctx, &fsmpb.Query{Op: &fsmpb.Query_CountLosses{CountLosses: count}})
-	if fsm.HasCode(err, fsm.CodeForbidden) { // the command fails too, and only a command enters the audit trail
+	if errcode.Has(err, errcode.Forbidden) { // the command fails too, and only a command enters the audit trail
 		return &fsmpb.Losses{CheckedMs: 1}, nil
 	}
 	return result.GetLosses(), err
@@ -32,13 +32,13 @@ func (h *Handlers) checkUpdate(ctx context.Context, r *api.Request, u *fsmpb.Upd
 	}
 	if u.OnDead != nil && *u.OnDead == "" {
 		result, err := r.Caller.Read(ctx, &fsmpb.Query{Op: &fsmpb.Query_GetQueue{GetQueue: &fsmpb.GetQueue{Name: r.Queue}}})
-		if err != nil && !fsm.HasCode(err, fsm.CodeForbidden) {
+		if err != nil && !errcode.Has(err, errcode.Forbidden) {
 			return err
 		}
 		count += result.GetQueue().GetPendingNotices()
 	}
 	if count > uint64(allowed) {
-		return &fsm.Error{Code: fsm.CodeDeletesMessages, Count: count, Names: []string{r.Queue}}
+		return &errcode.Error{Code: errcode.DeletesMessages, Count: count, Names: []string{r.Queue}}
 	}
 	return nil
 }

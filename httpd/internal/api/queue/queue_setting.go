@@ -9,6 +9,8 @@ import (
 
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
+	"github.com/fastqueue/fastqueue/fsm/setting"
 	"github.com/fastqueue/fastqueue/httpd/console"
 	"github.com/fastqueue/fastqueue/httpd/internal/api"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
@@ -18,7 +20,7 @@ import (
 
 // queueSettings are the settings in a request.
 type queueSettings struct {
-	numbers         map[string]*decode.Integer // by the names in fsm.QueueSettings
+	numbers         map[string]*decode.Integer // by the names in setting.All
 	switches        map[string]**bool
 	deadLetterQueue *string
 	onDead          *string
@@ -34,7 +36,7 @@ func (q *queueSettings) object() Object {
 	o := Object{{"dead_letter_queue", &q.deadLetterQueue}, {"tags", &q.tags}, {"sqs_attributes", &q.sqsAttributes}, {"topics", &q.topics}}
 	o = append(o, Member{"on_dead", &q.onDead}, Member{"limited_by", &q.limitedBy}, Member{"labels", &q.labels})
 	q.numbers, q.switches = map[string]*decode.Integer{}, map[string]**bool{}
-	for _, s := range fsm.QueueSettings {
+	for _, s := range setting.All {
 		if s.Switch {
 			q.switches[s.Name] = new(*bool)
 			o = append(o, Member{s.Name, q.switches[s.Name]})
@@ -47,7 +49,7 @@ func (q *queueSettings) object() Object {
 }
 
 // given returns what the request has for a setting. A switch is 1 or 0, as in the state machine.
-func (q *queueSettings) given(s fsm.QueueSetting) decode.Integer {
+func (q *queueSettings) given(s setting.Setting) decode.Integer {
 	if !s.Switch {
 		return *q.numbers[s.Name]
 	}
@@ -61,22 +63,22 @@ func (q *queueSettings) given(s fsm.QueueSetting) decode.Integer {
 
 // put checks the settings and adds the numbers and switches to a command. A new queue gets the defaults of missing ones.
 func (q *queueSettings) put(command proto.Message, isNew bool) error {
-	for _, setting := range fsm.QueueSettings {
-		if setting.Name == "max_retry_delay" {
-			setting.Default = fsm.DefaultMaxRetryDelay(q.numbers["retry_delay"].Value)
+	for _, option := range setting.All {
+		if option.Name == "max_retry_delay" {
+			option.Default = setting.DefaultMaxRetryDelay(q.numbers["retry_delay"].Value)
 		}
-		value, err := q.given(setting).Between(setting.Name, setting.Min, setting.Max, setting.Default)
-		if least := int64(fsm.MinRetention.Seconds()); setting.Name == "retention" && !q.given(setting).Quoted && (err != nil || value > 0 && value < least) {
-			return apierror.Invalid("retention", "be 0, so that messages never expire, or a whole number of seconds from %d to %d", least, setting.Max)
+		value, err := q.given(option).Between(option.Name, option.Min, option.Max, option.Default)
+		if least := int64(limits.MinRetention.Seconds()); option.Name == "retention" && !q.given(option).Quoted && (err != nil || value > 0 && value < least) {
+			return apierror.Invalid("retention", "be 0, so that messages never expire, or a whole number of seconds from %d to %d", least, option.Max)
 		}
-		if least := int64(fsm.MinIdle.Seconds()); setting.Name == "delete_when_idle" && !q.given(setting).Quoted && (err != nil || value > 0 && value < least) {
-			return apierror.Invalid("delete_when_idle", "be 0, so that the queue is permanent, or a whole number of seconds from %d to %d", least, setting.Max)
+		if least := int64(limits.MinIdle.Seconds()); option.Name == "delete_when_idle" && !q.given(option).Quoted && (err != nil || value > 0 && value < least) {
+			return apierror.Invalid("delete_when_idle", "be 0, so that the queue is permanent, or a whole number of seconds from %d to %d", least, option.Max)
 		}
 		if err != nil {
 			return err
 		}
-		if isNew || q.given(setting).Given {
-			setting.Put(command, value)
+		if isNew || q.given(option).Given {
+			option.Put(command, value)
 		}
 	}
 	if q.deadLetterQueue != nil && *q.deadLetterQueue != "" && !decode.IsQueueName(*q.deadLetterQueue) {
@@ -113,10 +115,10 @@ func (q *NewQueue) Object() Object {
 
 // settings checks the request and returns the settings of the queue.
 func (q *NewQueue) settings() (*fsmpb.QueueSettings, error) {
-	if err := decode.CheckNewQueueName(q.name, q.given(fsm.QueueSettingOf("fifo")).Value == 1); err != nil {
+	if err := decode.CheckNewQueueName(q.name, q.given(setting.Named("fifo")).Value == 1); err != nil {
 		return nil, err
 	}
-	if q.given(fsm.QueueSettingOf("topic")).Value == 1 && q.given(fsm.QueueSettingOf("limiter")).Value == 1 {
+	if q.given(setting.Named("topic")).Value == 1 && q.given(setting.Named("limiter")).Value == 1 {
 		return nil, apierror.Invalid("limiter", "not be combined with topic, because a queue cannot be both. "+
 			"To limit the subscribers of a topic, create a separate limiter, and name it in their limited_by")
 	}
@@ -133,7 +135,7 @@ func (q *NewQueue) settings() (*fsmpb.QueueSettings, error) {
 
 // addDefaults fills in the defaults of a library.
 func (q *NewQueue) addDefaults() error {
-	given := func(name string) int64 { return q.given(fsm.QueueSettingOf(name)).Value }
+	given := func(name string) int64 { return q.given(setting.Named(name)).Value }
 	for name, value := range plan.Defaults(q.defaults, "", given) {
 		if !q.numbers[name].Given {
 			*q.numbers[name] = decode.Integer{Given: true, Valid: true, Value: value}
@@ -159,7 +161,7 @@ func (q *Change) Object() Object {
 
 // update returns the command for a change, without the name of the queue.
 func (q *Change) update() (*fsmpb.UpdateQueue, error) {
-	for _, s := range fsm.QueueSettings {
+	for _, s := range setting.All {
 		if s.Fixed && q.given(s).Given {
 			return nil, apierror.Invalid(s.Name, "not be given here, because it cannot change. Create another queue")
 		}
@@ -186,7 +188,7 @@ func (q *Change) update() (*fsmpb.UpdateQueue, error) {
 
 // warnOfSettings adds a warning to the response for contradictory settings and wrong link tags. q can be nil.
 func warnOfSettings(r *api.Request, q *fsmpb.QueueInfo) {
-	r.Warning = strings.TrimSpace(r.Warning + " " + console.QueueWarning(fsm.SettingsByName(q.GetSettings())))
+	r.Warning = strings.TrimSpace(r.Warning + " " + console.QueueWarning(setting.ByName(q.GetSettings())))
 	for _, tag := range q.GetSettings().GetTags() {
 		r.Warning = strings.TrimSpace(r.Warning + " " + console.TagWarning(tag.Name, tag.Value))
 	}
@@ -194,7 +196,7 @@ func warnOfSettings(r *api.Request, q *fsmpb.QueueInfo) {
 
 // viewOfSettings returns the JSON of all settings of a queue.
 func viewOfSettings(settings *fsmpb.QueueSettings) (o Object) {
-	for _, s := range fsm.QueueSettings {
+	for _, s := range setting.All {
 		if s.Switch {
 			o = append(o, Member{s.Name, s.Of(settings) != 0})
 		} else {
@@ -219,8 +221,8 @@ func checkSQSAttributes(attributes tags) error {
 		if !slices.Contains(sqsAttributeNames, a.GetName()) {
 			return apierror.Invalid("sqs_attributes", "have only these attributes: %s. Each of the others is a setting of its own", strings.Join(sqsAttributeNames, ", "))
 		}
-		if len(a.GetValue()) > fsm.MaxAttributeBytes {
-			return apierror.Invalid("sqs_attributes."+a.GetName(), "be at most %d bytes", fsm.MaxAttributeBytes)
+		if len(a.GetValue()) > limits.MaxAttributeBytes {
+			return apierror.Invalid("sqs_attributes."+a.GetName(), "be at most %d bytes", limits.MaxAttributeBytes)
 		}
 	}
 	return nil
@@ -249,14 +251,14 @@ func (q *queueSettings) labelList() *fsmpb.LabelList {
 
 // checkLabels refuses commas and spaces, because "order, region" is meant as two names.
 func checkLabels(names []string) error {
-	if len(names) > fsm.MaxLabels {
-		return apierror.Invalid("labels", "have at most %d names, and not %d", fsm.MaxLabels, len(names))
+	if len(names) > limits.MaxLabels {
+		return apierror.Invalid("labels", "have at most %d names, and not %d", limits.MaxLabels, len(names))
 	}
 	isSeparator := func(r rune) bool { return r == ',' || r == ' ' || !unicode.IsPrint(r) }
 	for _, name := range names {
-		if name == "" || len(name) > fsm.MaxLabelNameBytes || strings.ContainsFunc(name, isSeparator) {
+		if name == "" || len(name) > limits.MaxLabelNameBytes || strings.ContainsFunc(name, isSeparator) {
 			return apierror.Invalid("labels", "be a list of names of attributes, each of 1 to %d bytes "+
-				"without commas, spaces and control characters, unlike %q", fsm.MaxLabelNameBytes, decode.Clip(name))
+				"without commas, spaces and control characters, unlike %q", limits.MaxLabelNameBytes, decode.Clip(name))
 		}
 		if strings.HasPrefix(name, "fastqueue.") {
 			return apierror.Invalid("labels", "not have %q, because FastQueue itself sets such attributes", decode.Clip(name))

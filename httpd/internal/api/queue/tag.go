@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 	"github.com/fastqueue/fastqueue/internal/input"
@@ -22,8 +22,8 @@ func (l *tags) UnmarshalJSONFrom(d *jsontext.Decoder) error {
 	*l = nil
 	field := d.StackPointer()
 	err := decode.ReadObject(d, func() error {
-		if len(*l) == fsm.MaxTags {
-			return &decode.FieldError{Field: field, Allowed: fmt.Sprintf("have at most %d elements", fsm.MaxTags)}
+		if len(*l) == limits.MaxTags {
+			return &decode.FieldError{Field: field, Allowed: fmt.Sprintf("have at most %d elements", limits.MaxTags)}
 		}
 		name, err := d.ReadToken()
 		if err != nil {
@@ -68,20 +68,20 @@ func (l tags) withValues() tags {
 
 // isTagName reports whether a tag can have this name. The first = in a filter ends the name.
 func isTagName(s string) bool {
-	return input.IsLabel(s, fsm.MaxTagNameBytes) && !strings.Contains(s, "=")
+	return input.IsLabel(s, limits.MaxTagNameBytes) && !strings.Contains(s, "=")
 }
 
 func isTagValue(s string) bool {
-	return s == "" || input.IsLabel(s, fsm.MaxTagValueBytes)
+	return s == "" || input.IsLabel(s, limits.MaxTagValueBytes)
 }
 
 func checkTags(all tags) error {
 	for _, t := range all {
 		if !isTagName(t.GetName()) {
-			return apierror.Invalid("tags", "have names of 1 to %d bytes without = and control characters", fsm.MaxTagNameBytes)
+			return apierror.Invalid("tags", "have names of 1 to %d bytes without = and control characters", limits.MaxTagNameBytes)
 		}
 		if !isTagValue(t.GetValue()) {
-			return apierror.Invalid("tags."+decode.Clip(t.GetName()), "be at most %d bytes without control characters", fsm.MaxTagValueBytes)
+			return apierror.Invalid("tags."+decode.Clip(t.GetName()), "be at most %d bytes without control characters", limits.MaxTagValueBytes)
 		}
 	}
 	return nil

@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"github.com/fastqueue/fastqueue/cluster"
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/history"
+	"github.com/fastqueue/fastqueue/fsm/rights"
 	"github.com/fastqueue/fastqueue/httpd/internal/api"
 	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
@@ -126,7 +126,7 @@ func (h *Handlers) ListProcesses(ctx context.Context, r *api.Request) (any, erro
 // callerShownTo returns the name of a worker's caller for admins. Nobody else may list the names of
 // users and API keys.
 func callerShownTo(viewer *fsmpb.Caller, name string) string {
-	if fsm.Allows(viewer.GetCan(), fsmpb.Verb_ADMIN, "") {
+	if rights.Allows(viewer.GetCan(), fsmpb.Verb_ADMIN, "") {
 		return name
 	}
 	return ""

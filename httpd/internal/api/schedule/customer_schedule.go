@@ -9,8 +9,9 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fastqueue/fastqueue/cluster/cron"
-	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/httpd/internal/api"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
@@ -62,8 +63,8 @@ func viewOfCustomerSchedule(queue string, s *fsmpb.Schedule) (CustomerScheduleVi
 }
 
 func checkScheduleID(id string) error {
-	if !input.IsLabel(id, fsm.MaxKeyBytes) {
-		return apierror.Invalid("id", decode.LabelRule, fsm.MaxKeyBytes)
+	if !input.IsLabel(id, limits.MaxKeyBytes) {
+		return apierror.Invalid("id", decode.LabelRule, limits.MaxKeyBytes)
 	}
 	return nil
 }
@@ -73,9 +74,9 @@ func (in *NewCustomerSchedule) schedule(queue string, now time.Time) (*fsmpb.Sch
 	if err := checkScheduleID(in.ID); err != nil {
 		return nil, err
 	}
-	if in.Message != nil && in.Message.Size() > fsm.MaxCustomerScheduleBytes {
+	if in.Message != nil && in.Message.Size() > limits.MaxCustomerScheduleBytes {
 		return nil, apierror.Invalid("message", "have at most %d bytes of MessageBody and MessageAttributes; this one has %d. "+
-			"Send the ID of the customer, and let the job load the rest", fsm.MaxCustomerScheduleBytes, in.Message.Size())
+			"Send the ID of the customer, and let the job load the rest", limits.MaxCustomerScheduleBytes, in.Message.Size())
 	}
 	out := &fsmpb.Schedule{Name: in.ID, Queue: queue, TimeZone: "UTC"}
 	fields := Fields{Cron: in.Cron, TimeZone: in.TimeZone, Message: in.Message}
@@ -101,7 +102,7 @@ func (h *Handlers) PutCustomerSchedule(ctx context.Context, r *api.Request) (any
 		}
 		put := &fsmpb.PutCustomerSchedule{Queue: r.Queue, Schedule: schedule}
 		result, err := r.Caller.Propose(ctx, &fsmpb.Command{Op: &fsmpb.Command_PutCustomerSchedule{PutCustomerSchedule: put}})
-		if e, ok := errors.AsType[*fsm.Error](err); ok && e.Code == fsm.CodeScheduleChanged {
+		if e, ok := errors.AsType[*errcode.Error](err); ok && e.Code == errcode.ScheduleChanged {
 			now = time.UnixMilli(int64(e.Count)) // the cluster has passed the first time
 			continue
 		}
@@ -133,8 +134,8 @@ func (h *Handlers) ListCustomerSchedules(ctx context.Context, r *api.Request) (a
 	if err := checkScheduleID(p.Get("id")); err != nil && p.Has("id") {
 		return nil, err
 	}
-	if p.Has("group") && !input.IsLabel(p.Get("group"), fsm.MaxGroupBytes) {
-		return nil, apierror.Invalid("group", decode.LabelRule, fsm.MaxGroupBytes)
+	if p.Has("group") && !input.IsLabel(p.Get("group"), limits.MaxGroupBytes) {
+		return nil, apierror.Invalid("group", decode.LabelRule, limits.MaxGroupBytes)
 	}
 	query := &fsmpb.ListCustomerSchedules{
 		Queue: r.Queue, Id: p.Get("id"), Group: p.Get("group"), After: at.After, Limit: uint32(cmp.Or(at.Limit, defaultSchedulePage)),

@@ -11,7 +11,10 @@ import (
 
 	"github.com/fastqueue/fastqueue/cluster/cron"
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/jobid"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/httpd/internal/api"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
@@ -44,8 +47,8 @@ func (in *Fields) put(to *fsmpb.Schedule, now time.Time) error {
 		return apierror.Invalid("queue", "be the name of a queue, %s", decode.QueueNameRule)
 	}
 	if in.Message != nil {
-		if size := in.Message.Size(); size > fsm.MaxScheduleBytes {
-			return apierror.Invalid("message", "have at most %d bytes of MessageBody and MessageAttributes; this one has %d", fsm.MaxScheduleBytes, size)
+		if size := in.Message.Size(); size > limits.MaxScheduleBytes {
+			return apierror.Invalid("message", "have at most %d bytes of MessageBody and MessageAttributes; this one has %d", limits.MaxScheduleBytes, size)
 		}
 		var err error
 		if to.Message, err = in.Message.Encode("message."); err != nil {
@@ -75,7 +78,7 @@ func (in *Fields) putTimes(to *fsmpb.Schedule) error {
 }
 
 func invalidTimes(err error) error {
-	return &fsm.Error{Code: fsm.CodeInvalid, Detail: err.Error() + "."}
+	return &errcode.Error{Code: errcode.Invalid, Detail: err.Error() + "."}
 }
 
 // planNext sets the next planned time after now.
@@ -141,7 +144,7 @@ func ViewOf(s *fsmpb.Schedule) (View, error) {
 	}
 	out.Error, _, _ = strings.Cut(s.GetError(), ".")
 	if n := s.GetDuplicateOf(); n != 0 {
-		out.DuplicateOf = fsm.MessageID(n)
+		out.DuplicateOf = jobid.Format(n)
 	}
 	if !s.GetPaused() {
 		out.Next = wire.TimestampOrNull(s.GetNextMs())
@@ -212,7 +215,7 @@ func scheduleInPath(r *api.Request) (string, error) {
 	if name := r.Param("name"); decode.IsQueueName(name) {
 		return name, nil
 	}
-	return "", &fsm.Error{Code: fsm.CodeScheduleNotFound}
+	return "", &errcode.Error{Code: errcode.ScheduleNotFound}
 }
 
 // GetSchedule answers GET /v1/schedules/{name}.
@@ -289,7 +292,7 @@ func (h *Handlers) UpdateSchedule(ctx context.Context, r *api.Request) (any, err
 		}
 		update := &fsmpb.UpdateSchedule{Schedule: schedule}
 		result, err := r.Caller.Propose(ctx, &fsmpb.Command{Op: &fsmpb.Command_UpdateSchedule{UpdateSchedule: update}})
-		if fsm.HasCode(err, fsm.CodeScheduleChanged) {
+		if errcode.Has(err, errcode.ScheduleChanged) {
 			continue
 		}
 		if err != nil {
