@@ -4,6 +4,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
 	"github.com/fastqueue/fastqueue/fsm/internal/queuestate"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // A job that waits needs no worker, so a whole backlog of workflows can begin at once. With a record
@@ -23,7 +24,7 @@ const (
 // waitBegan runs after a job has begun a wait, whose end will add an entry. It takes the other
 // waiting jobs to be as large.
 func (s *state) waitBegan(q *queue, m *jobstate.Message) {
-	from := max(minWaiting, uint64(q.Rec.OpenBytes)/holdShare/uint64(m.StepWeight()+jobstate.StepOverhead))
+	from := max(minWaiting, uint64(q.Rec.OpenBytes)/holdShare/uint64(m.StepWeight()+limits.StepOverhead))
 	if q.MayHold(from) && q.Rec.Steps.Waiting >= from {
 		s.restrict(q)
 		q.Rec.HoldsFrom = from

@@ -8,6 +8,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 )
 
 // topicCommand creates a topic with a window of five minutes, shows what a queue has to do with topics, or deletes it as the
@@ -48,7 +49,7 @@ func copyMarks(m *fsmpb.Message) string {
 func wantWithTwoCopies(t *testing.T, want string) {
 	t.Helper()
 	s := newScenario(t)
-	s.fsm.state.budget.copiesBytes = 2 * minCopyBytes
+	s.fsm.state.budget.copiesBytes = 2 * limits.MinCopyBytes
 	if got := s.run(want); got != want {
 		t.Error(firstDifference(got, want))
 	}
@@ -140,7 +141,7 @@ error busy.copies
 func TestCommandsThatArePutOffLeaveNoTrace(t *testing.T) {
 	s := newScenario(t)
 	s.run("create-topic t\ncreate-queue q topics=t\nsend q job\nschedule nightly t report next=1s\n----")
-	s.fsm.state.budget.copiesBytes = 2 * minCopyBytes
+	s.fsm.state.budget.copiesBytes = 2 * limits.MinCopyBytes
 	d := &driver{tb: t, fsm: s.fsm, index: s.fsm.Applied(), now: s.now + 1_000}
 	fire := func(planned int64) *fsmpb.Command {
 		return &fsmpb.Command{Op: &fsmpb.Command_FireSchedule{FireSchedule: &fsmpb.FireSchedule{Name: "nightly", PlannedMs: planned}}}

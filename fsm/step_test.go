@@ -9,7 +9,6 @@ import (
 
 	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
-	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
 	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
@@ -116,7 +115,7 @@ func TestAnEntryReadsALimitedNumberOfSteps(t *testing.T) {
 		for len(left) > 0 {
 			results := d.apply(returnJobs("q", left...))[0].GetReturn().Messages
 			n := len(slices.DeleteFunc(results, func(m *fsmpb.ReturnedMessage) bool { return m.Error.GetCode() == errcode.TooManyMoves }))
-			if n == 0 || n > maxMovedBytes/(limits.MaxSteps*jobstate.StepOverhead) || results[0].Error != nil {
+			if n == 0 || n > maxMovedBytes/(limits.MaxSteps*limits.StepOverhead) || results[0].Error != nil {
 				t.Fatalf("one log entry has read the entries of %d jobs for %s: %v", n, what, results[0])
 			}
 			left = left[n:]

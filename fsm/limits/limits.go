@@ -14,7 +14,9 @@ const (
 	MaxReceive      = 1000    // messages in the response to one receive
 	MaxReceiveBytes = 1 << 20 // total size of their contents. The first message is always returned
 
-	MaxPeekExamined = 10_000 // messages that one query examines
+	// A query for messages examines this many, and reads this many bytes of their contents.
+	MaxPeekExamined = 10_000
+	MaxPeekBytes    = 32 << 20
 
 	MaxCounted = 10_000 // jobs after which a count stops
 
@@ -81,8 +83,9 @@ const (
 	MaxTopics      = 100   // to which a queue subscribes
 	MaxSubscribers = 1_000 // of a topic
 	// MaxCopiesBytes is the size of the copies of one message, or of the follow-up jobs of one job. A log entry that has stored as
-	// much takes no others.
+	// much takes no others. A copy counts for at least MinCopyBytes.
 	MaxCopiesBytes = 16 << 20
+	MinCopyBytes   = 1 << 10
 	MinIdle        = 10 * time.Second // of delete_when_idle, so that a consumer has time to find another node
 
 	// A job can have MaxSteps entries of its own, and as many signals. Names, values and errors count for their sizes.
@@ -92,6 +95,7 @@ const (
 	MaxStepBytes     = 256 << 10 // value of a step or a signal
 	MaxStepNameBytes = 128
 	MaxChildren      = 500 // of a call
+	StepOverhead     = 256 // what an entry counts for the limits of responses and log entries, in addition to its size
 
 	// MaxDeadLetterSteps is MaxSteps for a dead letter, whose handler needs room, too. It also has a quarter more bytes.
 	MaxDeadLetterSteps = MaxSteps + MaxSteps/10
@@ -148,4 +152,9 @@ const (
 
 	// MaxDeadLetterChain is the number of queues through which dead letters can pass.
 	MaxDeadLetterChain = 100
+
+	// MaxFailures is the number of failures that are kept with a message. Only the newest one has
+	// more than MaxOlderErrorBytes of its error.
+	MaxFailures        = 10
+	MaxOlderErrorBytes = 256
 )

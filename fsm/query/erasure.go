@@ -9,6 +9,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/internal/codec"
 	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
 	"github.com/fastqueue/fastqueue/fsm/internal/queuestate"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
@@ -75,7 +76,7 @@ func (v *View) remnants(by *access.Caller, prefix, group string) (all []*fsmpb.R
 
 // mayHaveNotice reports whether a waiting notice has a group, or there are too many to tell.
 func (v *View) mayHaveNotice(q *fsmpb.Queue, group string) bool {
-	if q.Notices.Bytes > maxPeekBytes {
+	if q.Notices.Bytes > limits.MaxPeekBytes {
 		return true
 	}
 	lower, upper := store.Notices(q.Id)

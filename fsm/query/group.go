@@ -7,6 +7,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/internal/codec"
 	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
@@ -20,7 +21,7 @@ func (v *View) listGroups(by *access.Caller, c *fsmpb.ListGroups) *fsmpb.QueryRe
 	}
 	out, oldest := &fsmpb.GroupList{}, v.searchOldest(q)
 	add := func(g *fsmpb.Group) bool {
-		if out.More = len(out.Groups) == int(c.Limit) || oldest.read >= maxPeekBytes; out.More {
+		if out.More = len(out.Groups) == int(c.Limit) || oldest.read >= limits.MaxPeekBytes; out.More {
 			return false
 		}
 		one := &fsmpb.GroupInfo{Name: g.Name, Ready: g.Ready, Leased: g.Held - g.Delayed}

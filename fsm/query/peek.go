@@ -17,9 +17,6 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
-// maxPeekBytes is the size of the contents that one query for messages reads.
-const maxPeekBytes = 32 << 20
-
 // page collects the messages for one response to PeekMessages.
 type page struct {
 	v      *View
@@ -147,7 +144,7 @@ func (p *page) bounds(state fsmpb.MessageState) (lower, upper []byte) {
 
 // examine adds a message to the page if it matches. It returns false if the page is full.
 func (p *page) examine(at *fsmpb.PeekPosition, number uint64, hasState bool) bool {
-	if len(p.result.Messages) >= int(p.query.Limit) || p.examined == limits.MaxPeekExamined || p.read >= maxPeekBytes {
+	if len(p.result.Messages) >= int(p.query.Limit) || p.examined == limits.MaxPeekExamined || p.read >= limits.MaxPeekBytes {
 		p.result.Next = p.last
 		return false
 	}

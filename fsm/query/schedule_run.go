@@ -9,6 +9,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/internal/codec"
 	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
 	"github.com/fastqueue/fastqueue/fsm/internal/queuestate"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
@@ -38,7 +39,7 @@ func (rd *Reader) ScheduleRuns(user *fsmpb.Caller, names []string, limit int) ma
 		if q, err := v.queueFor(by, fsmpb.Verb_RECEIVE, schedule.GetQueue()); err == nil {
 			search := runSearch{
 				v: v, by: by, queue: q, schedule: schedule, limit: limit,
-				depth: max(limit, MaxRunsExamined/len(names)), bytesLeft: maxPeekBytes / len(names),
+				depth: max(limit, MaxRunsExamined/len(names)), bytesLeft: limits.MaxPeekBytes / len(names),
 			}
 			all[name] = search.find()
 		}

@@ -42,7 +42,7 @@ func (v *View) why(by *access.Caller, q *fsmpb.Queue, job *fsmpb.PeekedMessage) 
 		if other, _ := v.follow(by, in, number); other != nil && other.Queue == "" {
 			r.Job, r.JobQueue, r.JobState = number, name, other.State
 			if n := len(other.Failures); n > 0 {
-				r.JobError = codec.Shorten(other.Failures[n-1].Error, jobstate.MaxOlderErrorBytes)
+				r.JobError = codec.Shorten(other.Failures[n-1].Error, limits.MaxOlderErrorBytes)
 			}
 		}
 	}

@@ -32,9 +32,6 @@ func ReadFinishedBytes(r txn.Scanner, queue uint64, m *Message) int64 {
 	return m.FinishedBytes(len(result))
 }
 
-// StepOverhead is what an entry counts for the limits of responses and log entries, in addition to its size.
-const StepOverhead = 256
-
 // WeightOfTries returns what the counted tries of steps add to the size of a job.
 func WeightOfTries(all []*fsmpb.Try) (bytes uint32) {
 	for _, t := range all {
@@ -48,7 +45,7 @@ func WeightOfTries(all []*fsmpb.Try) (bytes uint32) {
 const (
 	MaxTriesBytes      = 64 << 10
 	ShortTryErrorBytes = 64
-	tryOverhead        = 48 // like StepOverhead
+	tryOverhead        = 48 // like limits.StepOverhead
 )
 
 // One log entry rewrites at most MaxRewrittenBytes of the records of tries above SmallTriesBytes. Nodes

@@ -78,14 +78,8 @@ func HashOfAttempt(number uint64, attempt uint32) uint64 {
 	return h.Sum64()
 }
 
-const (
-	// MaxFailures is the number of failures that are kept with a message. Only the newest one has
-	// more than MaxOlderErrorBytes of its error.
-	MaxFailures        = 10
-	MaxOlderErrorBytes = 256
-	// MaxFailuresBytes is what the failures of a delivery count for limits.MaxReceiveBytes.
-	MaxFailuresBytes = limits.MaxErrorBytes + MaxFailures*(MaxOlderErrorBytes+limits.MaxWorkerBytes)
-)
+// MaxFailuresBytes is what the failures of a delivery count for limits.MaxReceiveBytes.
+const MaxFailuresBytes = limits.MaxErrorBytes + limits.MaxFailures*(limits.MaxOlderErrorBytes+limits.MaxWorkerBytes)
 
 // HasLostLease reports whether a lease has expired since the job last got on. The job may have crashed its worker.
 func (m *Message) HasLostLease(failures []*fsmpb.Failure) bool {

@@ -6,6 +6,7 @@ import (
 	"math/bits"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
@@ -84,7 +85,7 @@ func (w *Workflow) Records() uint64 { return uint64(w.Entries) + uint64(bits.One
 
 // StepWeight returns what its entries count for the limits of responses and log entries.
 func (w *Workflow) StepWeight() int {
-	return int(w.StepBytes) + int(w.SignalBytes) + int(w.TriesBytes) + int(w.Entries)*StepOverhead
+	return int(w.StepBytes) + int(w.SignalBytes) + int(w.TriesBytes) + int(w.Entries)*limits.StepOverhead
 }
 
 // Weight returns the size of a message's content and entries.
