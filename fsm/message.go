@@ -215,7 +215,7 @@ func (s *state) changeVisibility(by *access.Caller, q *queue, c *fsmpb.Visibilit
 		m.Output = *c.Progress
 	}
 	if c.VisibilityTimeoutS == 0 && !c.Renewal {
-		s.expire(q, &m, &fsmpb.MessageReturn{Error: jobstate.LeaseExpired, DelayS: new(uint32)})
+		s.expire(q, &m, &fsmpb.MessageReturn{Error: errcode.FailureLeaseExpired, DelayS: new(uint32)})
 	} else {
 		s.enter(q, &m, jobstate.Leased, until)
 	}

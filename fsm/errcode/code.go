@@ -180,3 +180,6 @@ const (
 
 // DiskLow rejects a write because the disks are almost full. Nodes decide that before the write reaches the log.
 const DiskLow = "disk_low"
+
+// FailureLeaseExpired is the error of an attempt whose lease has expired. It is stored with the job.
+const FailureLeaseExpired = "lease_expired"

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
-	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
 )
 
 // keptFailures is the number of failures that the cluster keeps of a job.
@@ -41,7 +41,7 @@ func (m *message) openAttempt() (ms int64, isLate bool) {
 		ms = m.SinceMs
 	}
 	n := len(m.Failures)
-	return ms, ms != 0 && n > 0 && m.Failures[n-1].ReceivedMs == ms && (m.Failures[n-1].Error == jobstate.LeaseExpired || m.IsRolledBack())
+	return ms, ms != 0 && n > 0 && m.Failures[n-1].ReceivedMs == ms && (m.Failures[n-1].Error == errcode.FailureLeaseExpired || m.IsRolledBack())
 }
 
 // earlier returns how many failures are older than the job's count of attempts, which a retry, a move or fresh_attempts has
@@ -93,7 +93,7 @@ func (m *message) death(note *message, maxAttempts int) *death {
 		case f.UntilMs != 0, m.State == fsmpb.MessageState_DEAD && f.FailedMs == m.SinceMs:
 		case attempt == maxAttempts:
 			return at(i, attempt)
-		case attempt < maxAttempts && f.Error == jobstate.LeaseExpired:
+		case attempt < maxAttempts && f.Error == errcode.FailureLeaseExpired:
 		case possible == 0:
 			found, possible = at(i, attempt), 1
 		default:
@@ -183,14 +183,14 @@ func (m *message) failureSteps(i int, diesHere, restarts bool) []step {
 		s.Class, s.Icon, s.Title, s.Text, s.state = "dead", "dead", "Dead", "no attempts are left", "dead"
 		if limit := m.Queue.Settings.GetMaxAttempts(); limit == 0 || m.Attempts < limit {
 			// A step has attempts of its own, and the limit may have been lower at that time.
-			if len(cause.Places) == 0 && f.Error != jobstate.LeaseExpired && m.Queue.ModifiedMs <= f.FailedMs {
+			if len(cause.Places) == 0 && f.Error != errcode.FailureLeaseExpired && m.Queue.ModifiedMs <= f.FailedMs {
 				s.Text = "the worker gave up"
 			}
 			if m.isHeld() && m.Rollback.Compensations > 0 { // a decision would have rolled it back
 				s.Text = "without a rollback"
 			}
 		}
-	case f.Error == jobstate.LeaseExpired:
+	case f.Error == errcode.FailureLeaseExpired:
 		s.Class, s.Icon, s.Error, s.Text = "warn", "silent", "", "the lease expired"
 	case f.UntilMs != 0:
 		s.Text, s.state = "ready again after "+span(time.Duration(f.UntilMs-f.FailedMs)*time.Millisecond), "delayed"

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
-	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
 )
 
 // failures returns failures at 11, 21 and so on. Those with a minus sign are followed by a retry delay.
@@ -21,7 +21,7 @@ func failures(errors ...string) (all []*fsmpb.Failure) {
 }
 
 func TestStepsTellOfDeathsMovesAndReplacements(t *testing.T) {
-	const done, expired = fsmpb.MessageState_DONE, jobstate.LeaseExpired
+	const done, expired = fsmpb.MessageState_DONE, errcode.FailureLeaseExpired
 	note := func(ms int64, attempts uint32) *message {
 		return &message{PeekedMessage: &fsmpb.PeekedMessage{Queue: "failed", SinceMs: ms, Attempts: attempts}}
 	}

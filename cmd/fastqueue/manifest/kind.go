@@ -58,7 +58,7 @@ const (
 	size
 	sizeLimit // a size, or 0 for no limit
 	toggle
-	rightList     // a list of texts, whose order does not matter
+	rightList  // a list of texts, whose order does not matter
 	words      // the same for texts that are no rights
 	labels     // texts by name
 	attributes // texts or nested values by name

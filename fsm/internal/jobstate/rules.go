@@ -68,9 +68,6 @@ func (m *Message) AwaitsRetry(failures []*fsmpb.Failure) bool {
 	return m.State <= Dead && m.State != Leased && m.WaitsOn == NoWait && (m.HasDied() || backsOff)
 }
 
-// LeaseExpired is the error of an attempt whose lease has expired.
-const LeaseExpired = "lease_expired"
-
 // HashOfAttempt replaces a random number, which would differ between replicas.
 func HashOfAttempt(number uint64, attempt uint32) uint64 {
 	h := fnv.New64a()
@@ -83,16 +80,18 @@ const MaxFailuresBytes = limits.MaxErrorBytes + limits.MaxFailures*(limits.MaxOl
 
 // HasLostLease reports whether a lease has expired since the job last got on. The job may have crashed its worker.
 func (m *Message) HasLostLease(failures []*fsmpb.Failure) bool {
-	return slices.ContainsFunc(failures, func(f *fsmpb.Failure) bool { return f.Error == LeaseExpired && f.Delivery >= m.ProgressIn })
+	return slices.ContainsFunc(failures, func(f *fsmpb.Failure) bool {
+		return f.Error == errcode.FailureLeaseExpired && f.Delivery >= m.ProgressIn
+	})
 }
 
 // EndOfIsolation returns until when a job with these earlier failures and tries runs alone, or 0.
 func (m *Message) EndOfIsolation(failures []*fsmpb.Failure, tries func() []*fsmpb.Try) int64 {
 	n := len(failures)
-	if m.Attempts <= 1 || n == 0 || failures[n-1].Error != LeaseExpired {
+	if m.Attempts <= 1 || n == 0 || failures[n-1].Error != errcode.FailureLeaseExpired {
 		return 0
 	}
-	last, isSecond := failures[n-1], m.Attempts > 2 && n > 1 && failures[n-2].Error == LeaseExpired
+	last, isSecond := failures[n-1], m.Attempts > 2 && n > 1 && failures[n-2].Error == errcode.FailureLeaseExpired
 	hasOneTryLeft := func(t *fsmpb.Try) bool { return t.Count+1 == t.Attempts && t.Error == "" }
 	if !isSecond && !slices.ContainsFunc(tries(), hasOneTryLeft) {
 		return 0

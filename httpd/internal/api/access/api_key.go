@@ -22,7 +22,7 @@ import (
 type APIKeyView struct {
 	ID        string          `json:"id"`
 	Name      string          `json:"name"`
-	Can       rightList          `json:"can"`
+	Can       rightList       `json:"can"`
 	Hint      string          `json:"hint"` // the first characters of the key
 	Created   wire.Timestamp  `json:"created"`
 	CreatedBy string          `json:"created_by"` // name of a user, who may be deleted
@@ -48,7 +48,7 @@ func viewOfAPIKey(k *fsmpb.APIKey, now time.Time) APIKeyView {
 // NewAPIKey is the JSON of an API key to create.
 type NewAPIKey struct {
 	Name string         `json:"name"`
-	Can  rightList         `json:"can"`
+	Can  rightList      `json:"can"`
 	Days decode.Integer `json:"expires_in_days"`
 	SQS  bool           `json:"sqs,case:strict"`
 	Key  *string        `json:"key,case:strict"` // nil: the node generates one
@@ -125,7 +125,7 @@ func (h *Handlers) CreateAPIKey(ctx context.Context, r *api.Request) (any, error
 
 // APIKeyChange is the JSON of PATCH /v1/auth/api-keys/{id}. Missing fields stay unchanged.
 type APIKeyChange struct {
-	Can  rightList         `json:"can"`
+	Can  rightList      `json:"can"`
 	Days decode.Integer `json:"expires_in_days"` // from now on; 0: never
 	SQS  *bool          `json:"sqs,case:strict"` // only false
 }

@@ -44,7 +44,7 @@ type issuerFields struct {
 // IssuerRule is the JSON of a rule that gives rights to the tokens with some claims.
 type IssuerRule struct {
 	Claims map[string]string `json:"claims"`
-	Can    rightList            `json:"can"`
+	Can    rightList         `json:"can"`
 }
 
 // NewIssuer is the JSON of PUT /v1/auth/issuers/{name}.

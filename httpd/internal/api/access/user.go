@@ -15,8 +15,8 @@ import (
 
 // NewUser is the JSON of register.
 type NewUser struct {
-	Username string `json:"username"`
-	Password string `json:"password"`
+	Username string    `json:"username"`
+	Password string    `json:"password"`
 	Can      rightList `json:"can"`
 }
 
@@ -89,7 +89,7 @@ type UserList struct {
 // UserView is the JSON of a user.
 type UserView struct {
 	Username string          `json:"username"`
-	Can      rightList          `json:"can"`
+	Can      rightList       `json:"can"`
 	Created  *wire.Timestamp `json:"created"` // null: unknown
 }
 
@@ -122,7 +122,7 @@ type UserChange struct {
 
 // UserRights is the response to PATCH /v1/auth/users/{name}.
 type UserRights struct {
-	Username string `json:"username"`
+	Username string    `json:"username"`
 	Can      rightList `json:"can"`
 }
 
@@ -160,12 +160,12 @@ func (h *Handlers) RemoveUser(ctx context.Context, r *api.Request) (any, error) 
 
 // CallerView is the response to GET /v1/auth/me. It has a user or an API key.
 type CallerView struct {
-	Username string   `json:"username,omitempty"`
-	APIKey   string   `json:"api_key,omitempty"`    // name
-	APIKeyID string   `json:"api_key_id,omitempty"` // several keys can have the same name
-	Issuer   string   `json:"issuer,omitempty"`     // that has signed the token; username then names its subject
-	Can      rightList   `json:"can"`
-	Admins   []string `json:"admins,omitempty"` // whom to ask for more rights; not for API keys
+	Username string    `json:"username,omitempty"`
+	APIKey   string    `json:"api_key,omitempty"`    // name
+	APIKeyID string    `json:"api_key_id,omitempty"` // several keys can have the same name
+	Issuer   string    `json:"issuer,omitempty"`     // that has signed the token; username then names its subject
+	Can      rightList `json:"can"`
+	Admins   []string  `json:"admins,omitempty"` // whom to ask for more rights; not for API keys
 }
 
 // ShowCaller answers GET /v1/auth/me.
