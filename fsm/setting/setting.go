@@ -35,6 +35,9 @@ func MaxFinished(s *fsmpb.QueueSettings) uint64 {
 	return cmp.Or(s.GetMaxFinished(), defaultMaxFinished)
 }
 
+// RatePeriod returns rate_period in seconds, whose default is stored as 0.
+func RatePeriod(s *fsmpb.QueueSettings) uint32 { return cmp.Or(s.GetRatePeriodS(), defaultRatePeriod) }
+
 // RaisesMaxRetryDelay reports whether a default would cut the retry_delay of an update. Records do not say whether a user has
 // chosen a value, so one that equals the default counts as the default.
 func RaisesMaxRetryDelay(before *fsmpb.QueueSettings, update *fsmpb.UpdateQueue) bool {

@@ -21,7 +21,7 @@ var All = []Setting{
 	{Name: "max_per_second", Max: 1000000},
 	{Name: "max_per_period", Max: 1000000000},
 	{Name: "max_per_period_per_group", Max: 1000000000},
-	{Name: "rate_period", Seconds: true, Implied: true, Min: 1, Max: 86400, Default: DefaultRatePeriod},
+	{Name: "rate_period", Seconds: true, Implied: true, Min: 1, Max: 86400, Default: defaultRatePeriod},
 	{Name: "fifo", Fixed: true, Switch: true, Max: 1},
 	{Name: "deduplication_window", Seconds: true, Max: 604800, Default: defaultDeduplicationWindow},
 	{Name: "deduplicate_content", Switch: true, Max: 1},
@@ -46,7 +46,7 @@ const (
 	defaultMaxRetryDelay       = 300
 	defaultMaxMessageBytes     = 1048576
 	defaultMaxLeased           = 1000000
-	DefaultRatePeriod          = 60
+	defaultRatePeriod          = 60
 	defaultDeduplicationWindow = 300
 	defaultMaxFinished         = 1000000
 	defaultEdition             = 1

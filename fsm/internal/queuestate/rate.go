@@ -1,7 +1,6 @@
 package queuestate
 
 import (
-	"cmp"
 	"math"
 	"slices"
 
@@ -23,7 +22,7 @@ func PerSecond(limit uint32) Rate { return Rate{limit, 1000} }
 
 // PerPeriod returns a rate with the rate_period of a queue.
 func PerPeriod(settings *fsmpb.QueueSettings, limit uint32) Rate {
-	return Rate{limit, int64(cmp.Or(settings.GetRatePeriodS(), setting.DefaultRatePeriod)) * 1000}
+	return Rate{limit, int64(setting.RatePeriod(settings)) * 1000}
 }
 
 // Allows returns how many more events a limit above 0 allows now. If there are none, until is when the next one is allowed.
