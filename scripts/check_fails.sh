@@ -8,7 +8,7 @@ copy=$(mktemp -d)
 trap 'rm -rf "$copy"' EXIT
 
 # Each case is a step and, after a colon, one of its rules. The value is a pattern for the step's error message.
-cases=(gofmt shellcheck vet staticcheck imports:auth imports:raft imports:sqs imports:wire imports:command licenses layout:name layout:package layout:long layout:raft layout:error determinism generated generated:setting test test:module model race python:lint python:types python:test typescript:lint typescript:types typescript:test java:format java:lint java:test system system:hidden system:level system:flag system:helm kubernetes relay seeded_bugs fuzz)
+cases=(gofmt shellcheck vet staticcheck imports:auth imports:raft imports:sqs imports:wire imports:command licenses layout:name layout:package layout:long layout:type layout:folder layout:raft layout:error determinism generated generated:setting test test:module long model race python:lint python:types python:test typescript:lint typescript:types typescript:test java:format java:lint java:test system system:hidden system:level system:flag system:helm kubernetes relay seeded_bugs fuzz)
 declare -A expected=(
   [gofmt]='client/mistake\.go'
   [shellcheck]='mistake\.sh'
@@ -22,13 +22,16 @@ declare -A expected=(
   [licenses]='coder/websocket .* has a license that'
   [layout:name]='fsm: no file name begins with queue'
   [layout:package]='cmd/fastqueue: [0-9]+ source lines'
-  [layout:long]='fsm/mistake\.go: 401 lines'
+  [layout:long]='fsm/mistake\.go: 701 lines'
+  [layout:type]='httpd: Server has [0-9]+ methods'
+  [layout:folder]='fsm: [0-9]+ source files'
   [layout:raft]='cluster/raft_mistake\.go: the first line must name raft v'
   [layout:error]='message Error must not contain text'
   [determinism]='fsm/mistake\.go'
   [generated]='run scripts/generate\.sh'
   [test]='FAIL: TestMistake'
   [generated:setting]='queue_setting_gen\.go'
+  [long]='FAIL: TestMistake'
   [test:module]='FAIL: TestMistake'
   [model]='FAIL: TestStateMachineMatchesModel'
   [race]='DATA RACE'
@@ -69,7 +72,9 @@ mistake_imports:client_module() { printf '//go:build system\n\npackage rawframe\
 mistake_licenses() { sed -i '/echo ISC/d' scripts/licenses.sh; }
 mistake_layout:name() { rm fsm/queue*.go; }
 mistake_layout:package() { for name in one two; do { echo 'package main'; seq --format='// %g' 399; } >"cmd/fastqueue/$name.go"; done; }
-mistake_layout:long() { { echo 'package fsm'; seq --format='// %g' 400; } >fsm/mistake.go; }
+mistake_layout:long() { { echo 'package fsm'; seq --format='// %g' 700; } >fsm/mistake.go; }
+mistake_layout:type() { seq --format='func (s *Server) mistake%g() {}' 60 >httpd/mistake.go; }
+mistake_layout:folder() { touch fsm/mistake{1..140}.go; }
 mistake_layout:raft() { { echo '// Works around a bug in raft.'; seq --format='// %g' 50; } >cluster/raft_mistake.go; }
 mistake_layout:error() { sed -i 's/^message Error {/&\n  string detail = 9;/' fsm/fsmpb/*.proto; }
 mistake_determinism() { printf 'package fsm\n\nimport "time"\n\nfunc Mistake() time.Time { return time.Now() }\n' >fsm/mistake.go; }
@@ -80,6 +85,10 @@ delete_tests() { find . -name '*_test.go' -delete; }
 mistake_test() {
   delete_tests
   printf 'package client\n\nimport "testing"\n\nfunc TestMistake(t *testing.T) { t.Error("mistake") }\n' >client/mistake_test.go
+}
+mistake_long() {
+  mistake_test
+  sed -i '1i //go:build long\n' client/mistake_test.go
 }
 mistake_test:module() {
   delete_tests
