@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"bufio"
 	"context"
 	"crypto/md5"
 	"encoding/base64"
@@ -9,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -34,7 +36,7 @@ func (b *bucket) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	key, ok := strings.CutPrefix(r.URL.Path, "/bucket/")
-	if !ok && r.URL.Path != "/bucket" {
+	if !ok {
 		b.t.Errorf("%s %s is not in the bucket", r.Method, r.URL)
 	}
 	switch {
@@ -47,8 +49,8 @@ func (b *bucket) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 		fmt.Fprint(w, "</ListBucketResult>")
 	case r.Method == http.MethodPut:
-		size := int(r.ContentLength)
-		body, _ := io.ReadAll(r.Body)
+		size, _ := strconv.Atoi(r.Header.Get("X-Amz-Decoded-Content-Length"))
+		body := chunks(r.Body)
 		sum := md5.Sum(body)
 		if len(body) != size || r.Header.Get("Content-Md5") != base64.StdEncoding.EncodeToString(sum[:]) {
 			http.Error(w, "<Error><Code>BadDigest</Code></Error>", http.StatusBadRequest)
@@ -64,9 +66,26 @@ func (b *bucket) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-var testKeys = aws.CredentialsProviderFunc(func(context.Context) (aws.Credentials, error) {
-	return aws.Credentials{AccessKeyID: "key\r\n", SecretAccessKey: "secret"}, nil
-})
+// chunks returns the content of a body in which each chunk has its own signature, or nil if it is malformed.
+func chunks(body io.Reader) (all []byte) {
+	r := bufio.NewReader(body)
+	for {
+		head, err := r.ReadString('\n')
+		length, _, signed := strings.Cut(head, ";chunk-signature=")
+		size, parseErr := strconv.ParseInt(length, 16, 32)
+		if err != nil || parseErr != nil || !signed {
+			return nil
+		}
+		if size == 0 {
+			return all
+		}
+		chunk := make([]byte, size+2) // and a line break
+		if _, err := io.ReadFull(r, chunk); err != nil {
+			return nil
+		}
+		all = append(all, chunk[:size]...)
+	}
+}
 
 // startS3 returns the archive s3://bucket/fq of a server on this machine.
 func startS3(t *testing.T, h http.Handler, stall time.Duration) *S3 {
@@ -74,7 +93,10 @@ func startS3(t *testing.T, h http.Handler, stall time.Duration) *S3 {
 	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
 	server := httptest.NewServer(h)
 	t.Cleanup(server.Close)
-	s3, err := NewS3("s3://bucket/fq/", S3Options{Endpoint: server.URL, Region: "r", Credentials: testKeys, stall: stall})
+	keys := aws.CredentialsProviderFunc(func(context.Context) (aws.Credentials, error) {
+		return aws.Credentials{AccessKeyID: "key\r\n", SecretAccessKey: "secret"}, nil
+	})
+	s3, err := NewS3("s3://bucket/fq/", S3Options{Endpoint: server.URL, Region: "r", Credentials: keys, stall: stall})
 	must(t, err)
 	return s3
 }

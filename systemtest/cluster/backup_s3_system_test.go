@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/aws/aws-sdk-go-v2/credentials"
-	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/systemtest/fixture"
@@ -25,7 +25,7 @@ import (
 )
 
 // startSeaweedFS starts an S3 server on this machine, and returns the variables of AWS with which programs use it.
-func startSeaweedFS(t *testing.T) (store *s3.Client, env []string) {
+func startSeaweedFS(t *testing.T) (s3 *minio.Client, env []string) {
 	t.Helper()
 	weed, err := exec.LookPath(cmp.Or(os.Getenv("SEAWEEDFS"), "weed"))
 	if err != nil {
@@ -56,12 +56,10 @@ func startSeaweedFS(t *testing.T) (store *s3.Client, env []string) {
 		args = append(args, "-"+flag+"="+port(fixture.FreeAddress(t)))
 	}
 	harness.StartProcess(t, "SeaweedFS", weed, env, args)
-	store = s3.New(s3.Options{
-		BaseEndpoint: new("http://" + address), UsePathStyle: true, Region: "us-east-1",
-		Credentials: credentials.NewStaticCredentialsProvider("access", "secret", ""),
-	})
-	harness.EventuallyWithin(t, 2*time.Minute, "SeaweedFS responds", func() error { _, err := store.ListBuckets(t.Context(), nil); return err })
-	return store, env
+	s3, err = minio.New(address, &minio.Options{Creds: credentials.NewStaticV4("access", "secret", ""), Region: "us-east-1"})
+	must(t, err)
+	harness.EventuallyWithin(t, 2*time.Minute, "SeaweedFS responds", func() error { _, err := s3.ListBuckets(t.Context()); return err })
+	return s3, env
 }
 
 // sendRandom sends messages that cannot be compressed.
@@ -111,7 +109,7 @@ func stopNodes(c *harness.Cluster) {
 func TestSystemBackupsInS3(t *testing.T) {
 	t.Parallel()
 	const location, messages = "s3://backups/of/fastqueue", 130 // more than the 16 MiB of one part of an upload
-	store, env := startSeaweedFS(t)
+	s3, env := startSeaweedFS(t)
 	prepare := func(program string, size int, flags ...string) *harness.Cluster {
 		c := harness.NewCluster(t, program, size, flags...)
 		c.Env = env
@@ -125,8 +123,7 @@ func TestSystemBackupsInS3(t *testing.T) {
 		must(t, c.Open(t.Context()))
 		return c
 	}
-	_, err := store.CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: new("backups"), ObjectLockEnabledForBucket: new(true)})
-	must(t, err)
+	must(t, s3.MakeBucket(t.Context(), "backups", minio.MakeBucketOptions{ObjectLocking: true}))
 	recipient, identity := newBackupKey(t)
 	schedule := func(keep string, more ...string) []string {
 		return append([]string{"--backup-to", location, "--backup-every", "1m", "--backup-keep", keep}, more...)
