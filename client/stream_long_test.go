@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/client/admin"
@@ -85,5 +86,20 @@ func TestWorkerEndsWhenItsKeyIsRevoked(t *testing.T) {
 	c.fill("orders", 1)
 	if e, ok := errors.AsType[*client.Error](<-ended); !ok || e.Code != client.CodeUnauthenticated {
 		t.Errorf("Work ended with %v", e)
+	}
+}
+
+func TestCancelledJobIsTold(t *testing.T) {
+	c := newProxied(t)
+	c.fill("orders", 1)
+	cause := make(chan error)
+	c.work(c.client(client.Config{}), "orders", client.WorkerOptions{VisibilityTimeout: 12 * time.Hour}, func(ctx context.Context, d client.Delivery) error {
+		check(c.admin.Cancel(ctx, "orders", client.ByID(d.MessageID)))
+		<-ctx.Done()
+		cause <- context.Cause(ctx)
+		return ctx.Err()
+	})
+	if err := <-cause; err != client.ErrLeaseLost {
+		t.Error(err)
 	}
 }

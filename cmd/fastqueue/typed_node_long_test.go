@@ -200,3 +200,23 @@ func (f fieldTest) longRetryDelay() {
 		}
 	}
 }
+
+func TestPasswordsAsSaved(t *testing.T) {
+	const password = "grüne Wiese 7 "
+	f := fieldTest{T: t, fieldNode: startFieldNode(t)}
+	token, err := f.api.Token(t.Context())
+	f.check(err)
+	t.Setenv(cli.APIKeyVariable, "")
+	t.Setenv(cli.TokenVariable, token)
+	f.command("", "auth", "create", "ada", "--new-password-file", fixture.WriteConfig(t, fixture.FromNotepad(password+"\n")))
+	t.Setenv(cli.NewPasswordVariable, password+"\r\n")
+	f.command("", "auth", "create", "bob")
+	for _, user := range []string{"ada", "bob"} {
+		for _, saved := range []string{password, password + "\n", fixture.FromNotepad(password + "\n\n")} {
+			t.Setenv(cli.PasswordVariable, saved)
+			f.command("", "queue", "list", "--username", user)
+			f.command("", "queue", "list", "--username", user, "--password-file", fixture.WriteConfig(t, saved))
+		}
+	}
+	f.command("", "queue", "list", "--username", "ada", "--password-file", fixture.WriteConfig(t, fixture.FromPowerShell(password+"\n")))
+}
