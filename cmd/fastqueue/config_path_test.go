@@ -22,7 +22,7 @@ func TestStrayTextInPathsOfVariables(t *testing.T) {
 		{"serve", "data-dir"}, {"serve", "backup-to"}, {"serve", "cpu-profile"}, {"serve", "tls-cert"}, {"serve", "kubernetes-credentials"},
 		{"restore", "data-dir"}, {"dev", "data-dir"}, {"queue list", "password-file"},
 	} {
-		for _, value := range []string{`"/data"`, `'/data'`, "/data # the disk", "/data\t#disk\r\n", "# unset", "$HOME/data", "/srv/${ENV}/data", "/data ", ` "/data"`, "s3://bucket/prefix # daily"} {
+		for _, value := range []string{`"/data"`, `'/data'`, "/data # the disk", "/data\t#disk\r\n", "# unset", "$HOME/data", "/srv/${ENV}/data", "$(pwd)/data", "/srv/$(ENV)/data", "/data ", ` "/data"`, "s3://bucket/prefix # daily"} {
 			err := resolveVariable(command(t, tc.command), tc.flag, value)
 			if err == nil || !strings.Contains(err.Error(), cli.VariableName(tc.flag)) || !strings.Contains(err.Error(), "remove the quotes") {
 				t.Errorf("%s with %s=%s: %v, want a refusal", tc.command, cli.VariableName(tc.flag), value, err)
