@@ -45,7 +45,7 @@ func TestKeysHaveSQSOnlyIfAsked(t *testing.T) {
 		return ""
 	}
 	wantSQS("plain", "no")
-	wantSQS("commands", "no") // by client.CreateAPIKey
+	wantSQS("commands", "no") // by admin.Client.CreateAPIKey
 	runKeyCommand(t, "update", wantSQS("aws", "yes"), "--sqs=false")
 	wantSQS("aws", "no")
 }

@@ -105,7 +105,7 @@ func (p *planner) issuersBeforePruning() int {
 	return count
 }
 
-// clientSecret returns the value for client.IssuerSettings, and a line if the secret changes.
+// clientSecret returns the value for admin.IssuerSettings, and a line if the secret changes.
 func (p *planner) clientSecret(e *entry, have object) (secret *string, lines []string) {
 	stored := have.text("client_secret_fingerprint")
 	if len(e.only("client_secret_env", "client_secret_file")) == 0 {
