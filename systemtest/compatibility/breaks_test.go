@@ -36,6 +36,7 @@ var intendedBreaks = []intendedBreak{
 	},
 	{changelog: "The image keeps the logins"},
 	{changelog: "are in the package `client/admin`"},
+	{changelog: "The Java jar is a named module"},
 }
 
 func TestSystemQuickBreaksAreInTheChangelog(t *testing.T) {
