@@ -91,7 +91,7 @@ func (s *state) freeKey(q *queue, text string) {
 	default:
 		holder := s.listed(q, k.Number)
 		s.freeUnique(q, &holder)
-		s.addToIndex(q, holder.Number, jobstate.IndexEntry{text, false})
+		s.addToIndex(q, holder.Number, jobstate.IndexEntry{Text: text, Ended: false})
 		s.storeState(q, &holder)
 	}
 }
@@ -137,7 +137,7 @@ func (s *state) earlierRun(q *queue, n *fsmpb.NewMessage, key string, except uin
 	if s.ending == (keyInQueue{q, text}) {
 		return 0
 	}
-	for _, number := range [...]uint64{s.takenBy(q, text), s.newestWithKey(q, jobstate.IndexEntry{text, true}, except)} {
+	for _, number := range [...]uint64{s.takenBy(q, text), s.newestWithKey(q, jobstate.IndexEntry{Text: text, Ended: true}, except)} {
 		if number == 0 || number == except {
 			continue
 		}
@@ -169,7 +169,7 @@ func (s *state) forgetOnce(q *queue, m *jobstate.Message) {
 	if k, _ := jobstate.DecodeTakenKey(value); k.Number == m.Number && k.Until != 0 {
 		s.endWindow(own.queue, k.Moment(), own.text)
 		if own.queue == q { // the job has left its state, so endWindow can take the queue for empty
-			s.addToIndex(q, m.Number, jobstate.IndexEntry{own.text, true})
+			s.addToIndex(q, m.Number, jobstate.IndexEntry{Text: own.text, Ended: true})
 		}
 	}
 	if own.queue != q {
@@ -203,7 +203,7 @@ func (s *state) onceKeyOf(q *queue, j jobstate.FinishedJob) (text string, sent i
 func (s *state) rememberOnce(q *queue, text string, sent int64, k jobstate.TakenKey) {
 	// Usually the job still has the window of its send. The timeline shows that cheaply, because it
 	// is in about the order of trimming, while the keys are in no order.
-	old := jobstate.TakenKey{k.Number, sent + int64(q.Rec.Settings.GetDeduplicationWindowS())*1000}
+	old := jobstate.TakenKey{Number: k.Number, Until: sent + int64(q.Rec.Settings.GetDeduplicationWindowS())*1000}
 	isTaken := sent != 0 && k.Moment().At == k.Until && s.isInTimeline(q, old.Moment(), text)
 	if isTaken && old.Moment() == k.Moment() {
 		s.Batch.Set(store.KeyKey(q.Rec.Id, text), k.Encode())

@@ -46,7 +46,7 @@ func (s *state) supersede(q *queue, m *jobstate.Message) {
 	}
 	for _, in := range s.placesOf(q) {
 		for _, ended := range [...]bool{false, true} {
-			for number := range s.jobsWithKey(in, jobstate.IndexEntry{jobstate.KeyText(in.Rec.Settings, m.Group, job.Key), ended}) {
+			for number := range s.jobsWithKey(in, jobstate.IndexEntry{Text: jobstate.KeyText(in.Rec.Settings, m.Group, job.Key), Ended: ended}) {
 				other, ok := s.stored(in, number)
 				diedHere := ok && number != m.Number && diedIn(&other, q, in)
 				if in == q && other.State == jobstate.Done || diedHere && other.RerunAs != 0 {
@@ -99,7 +99,7 @@ func (s *state) deadReplacement(q *queue, m *jobstate.Message, job *fsmpb.Messag
 			if in == q && !ended {
 				continue
 			}
-			for number := range s.jobsWithKey(in, jobstate.IndexEntry{jobstate.KeyText(in.Rec.Settings, m.Group, job.Key), ended}) {
+			for number := range s.jobsWithKey(in, jobstate.IndexEntry{Text: jobstate.KeyText(in.Rec.Settings, m.Group, job.Key), Ended: ended}) {
 				other, ok := s.stored(in, number)
 				if number <= m.Number || in == q && other.State == jobstate.Done {
 					break

@@ -150,7 +150,7 @@ func (s *state) applyDeleteQuota(c *fsmpb.DeleteQuota) *fsmpb.Result {
 const trimmingShownMS = 15 * 60_000
 
 func (f *FSM) publishUsage() {
-	now, old := published.Usage{f.state.quotas.Sorted, f.state.uncounted != nil}, f.published.Usage.Load()
+	now, old := published.Usage{Quotas: f.state.quotas.Sorted, Counting: f.state.uncounted != nil}, f.published.Usage.Load()
 	isSame := old != nil && old.Counting == now.Counting && len(old.Quotas) == len(now.Quotas) &&
 		(len(now.Quotas) == 0 || &old.Quotas[0] == &now.Quotas[0])
 	if !isSame {

@@ -102,12 +102,12 @@ func (s *state) listGroupRate(q *queue, hash uint64, from, to int64) {
 	}
 	if from != 0 {
 		s.Batch.Delete(store.TimelineKey(q.Rec.Id, byte(queuestate.Rated), from, hash))
-		q.rates.remove(jobstate.Moment{from, hash})
+		q.rates.remove(jobstate.Moment{At: from, Number: hash})
 		q.Rec.GroupRates.Count--
 	}
 	if to != 0 {
 		s.Batch.Add(store.TimelineKey(q.Rec.Id, byte(queuestate.Rated), to, hash), nil)
-		q.rates.insert(jobstate.Moment{to, hash})
+		q.rates.insert(jobstate.Moment{At: to, Number: hash})
 		q.Rec.GroupRates.Count++
 		s.schedule(q, store.DueGroupRate, to)
 	}

@@ -45,7 +45,7 @@ func (s *state) noteBlocked(q *queue, number uint64, target string, err *fsmpb.E
 	case err.Code == errcode.SignalsFull:
 		by.Limit = "signals"
 	}
-	q.published.Blocked.Store(&published.BlockedJob{number, s.Now + blockedForMS, by})
+	q.published.Blocked.Store(&published.BlockedJob{Number: number, UntilMS: s.Now + blockedForMS, By: by})
 }
 
 // noteUnblocked runs when a job advances or leaves its queue.

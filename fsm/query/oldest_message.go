@@ -77,7 +77,7 @@ func (o *oldestSearch) take() int64 {
 			o.v.reader.fatal(fmt.Errorf("message %d of queue %s is ready and has no content", number, o.q.Name))
 		}
 		o.read += len(m.Content)
-		known = &published.OldestMessage{o.q.Id, number, m.SentMs}
+		known = &published.OldestMessage{Queue: o.q.Id, Number: number, SentMS: m.SentMs}
 		cache.Store(known)
 	}
 	return min(readyMS, known.SentMS)

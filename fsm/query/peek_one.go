@@ -205,13 +205,13 @@ func (v *View) newestInIndex(q *fsmpb.Queue, text string, late uint64, ended boo
 	if v.frozen == nil { // the job may have entered the index since the caller has read the queue
 		q = Record(v, store.QueueKey(q.Name), &fsmpb.Queue{})
 	}
-	if open := max(lateOpen, v.newestWithKey(q, jobstate.IndexEntry{text, false})); open != 0 || !ended {
+	if open := max(lateOpen, v.newestWithKey(q, jobstate.IndexEntry{Text: text, Ended: false})); open != 0 || !ended {
 		return open
 	}
 	if v.frozen == nil { // it may have ended since
 		q = Record(v, store.QueueKey(q.GetName()), &fsmpb.Queue{})
 	}
-	return max(lateEnded, v.newestWithKey(q, jobstate.IndexEntry{text, true}))
+	return max(lateEnded, v.newestWithKey(q, jobstate.IndexEntry{Text: text, Ended: true}))
 }
 
 // FindJobs looks for an ID or a key in the queues after a name. A page ends after limits.MaxPeekExamined queues, or when it is large.
