@@ -106,7 +106,7 @@ func checkUsers(t *testing.T, f *FSM) {
 		}
 	}
 	for hash, k := range f.state.accounts.APIKeys {
-		if stored := query.Record(v, store.APIKey([]byte(hash)), &fsmpb.APIKey{}); !proto.Equal(stored, k) || f.state.accounts.KeyIDs[k.Id] != k {
+		if stored := query.Get(v, store.APIKey([]byte(hash)), &fsmpb.APIKey{}); !proto.Equal(stored, k) || f.state.accounts.KeyIDs[k.Id] != k {
 			t.Errorf("the state has the API key %v and the store %v", k, stored)
 		}
 	}

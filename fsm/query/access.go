@@ -43,7 +43,7 @@ func (v *View) queueFor(c *access.Caller, verb fsmpb.Verb, name string) (*fsmpb.
 	if err := c.Lacks(verb, name); err != nil {
 		return nil, err
 	}
-	if q := Record(v, store.QueueKey(name), &fsmpb.Queue{}); q != nil && c.MayOn(verb, name, q.SelfRegistered) { // it may be newer than the check
+	if q := Get(v, store.QueueKey(name), &fsmpb.Queue{}); q != nil && c.MayOn(verb, name, q.SelfRegistered) { // it may be newer than the check
 		return q, nil
 	}
 	return nil, errcode.Reject(errcode.QueueNotFound)
@@ -79,7 +79,7 @@ const maxAdminNames = 100
 
 // IsClosed implements access.QueueOrigins.
 func (v *View) IsClosed(name string) bool {
-	q := Record(v, store.QueueKey(name), &fsmpb.Queue{})
+	q := Get(v, store.QueueKey(name), &fsmpb.Queue{})
 	return q != nil && !q.SelfRegistered
 }
 

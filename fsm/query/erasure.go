@@ -59,7 +59,7 @@ func (v *View) remnants(by *access.Caller, prefix, group string) (all []*fsmpb.R
 	lower, upper := store.SchedulesAfter("")
 	v.Scan(lower, upper, func(key, value []byte) bool {
 		if hasTraces(value, [][]byte{codec.AppendText(nil, group)}) {
-			r := Record(v, key, &fsmpb.Schedule{})
+			r := Get(v, key, &fsmpb.Schedule{})
 			isVisible := strings.HasPrefix(r.Queue, prefix) && by.MayOn(fsmpb.Verb_LOOK, r.Queue, r.SelfRegistered)
 			add(isVisible && r.Message.GetGroup() == group, RemnantSchedule, r.Queue, r.Name)
 		}
@@ -68,7 +68,7 @@ func (v *View) remnants(by *access.Caller, prefix, group string) (all []*fsmpb.R
 	lower, upper = store.SetsAfter("")
 	for _, t := range Records(v, lower, upper, func() *fsmpb.Set { return &fsmpb.Set{} }, -1) {
 		if t.HasMessage && t.EndedMs == 0 && readable[t.Queue] && by.MayOn(fsmpb.Verb_RECEIVE, t.Queue, t.SelfRegistered) {
-			add(Record(v, store.SetMessageKey(t.Id), &fsmpb.NewMessage{}).GetGroup() == group, RemnantSet, t.Queue, t.Name)
+			add(Get(v, store.SetMessageKey(t.Id), &fsmpb.NewMessage{}).GetGroup() == group, RemnantSet, t.Queue, t.Name)
 		}
 	}
 	return all

@@ -26,7 +26,7 @@ func (v *View) listGroups(by *access.Caller, c *fsmpb.ListGroups) *fsmpb.QueryRe
 		}
 		one := &fsmpb.GroupInfo{Name: g.Name, Ready: g.Ready, Leased: g.Held - g.Delayed}
 		if g.Limited || g.Paused {
-			r := Record(v, store.GroupRateKey(q.Id, jobstate.HashOfGroup(g.Name)), &fsmpb.GroupRate{})
+			r := Get(v, store.GroupRateKey(q.Id, jobstate.HashOfGroup(g.Name)), &fsmpb.GroupRate{})
 			if one.Pause = r.GetPause(); !g.Paused {
 				one.LimitedUntilMs = r.GetDueMs()
 			}

@@ -18,7 +18,7 @@ func (v *View) limiterOf(q *fsmpb.Queue) *fsmpb.Queue {
 		return nil
 	}
 	if v.lastLimiter.GetName() != name { // a list often has many members in a row
-		v.lastLimiter = Record(v, store.QueueKey(name), &fsmpb.Queue{})
+		v.lastLimiter = Get(v, store.QueueKey(name), &fsmpb.Queue{})
 	}
 	return v.lastLimiter
 }
@@ -30,7 +30,7 @@ func (v *View) membersOf(limiter *fsmpb.Queue) (members []*fsmpb.Queue) {
 		return nil
 	}
 	for _, name := range *names { // the published names can be newer than the view
-		if q := Record(v, store.QueueKey(name), &fsmpb.Queue{}); q.GetSettings().GetLimitedBy() == limiter.Name {
+		if q := Get(v, store.QueueKey(name), &fsmpb.Queue{}); q.GetSettings().GetLimitedBy() == limiter.Name {
 			members = append(members, q)
 		}
 	}
@@ -51,7 +51,7 @@ func (v *View) limiterInfo(q *fsmpb.Queue) *fsmpb.LimiterInfo {
 	if l != q {
 		shown.Room, shown.WaitingGroups = demandRoom(l, q), q.WaitingGroups
 		room = room.ForMember(l.Limiter.Line, q)
-		if q.Ready == 0 || (&queuestate.Record{Rec: q}).Room() == 0 {
+		if q.Ready == 0 || (&queuestate.Queue{Rec: q}).Room() == 0 {
 			room = queuestate.FreeRoom{}
 		}
 	}
@@ -62,7 +62,7 @@ func (v *View) limiterInfo(q *fsmpb.Queue) *fsmpb.LimiterInfo {
 // demandRoom returns how many more jobs a limiter lets a member run. The jobs of other members do not
 // count, because a member without demand would get no worker, and so never a turn.
 func demandRoom(l, member *fsmpb.Queue) uint64 {
-	leases := (&queuestate.Record{Rec: l}).Room()
+	leases := (&queuestate.Queue{Rec: l}).Room()
 	room := min(leases-min(leases, member.Leased), member.Ready-member.WaitingReady, queuestate.RoomBesideTargets(member))
 	for _, rate := range [...]uint32{l.Settings.GetMaxPerSecond(), l.Settings.GetMaxPerPeriod()} {
 		room = min(room, cmp.Or(uint64(rate), room))
@@ -117,11 +117,11 @@ func (v *View) roomOfGroup(l, q *fsmpb.Queue, hash uint64) queuestate.FreeRoom {
 	var leased uint64
 	if l.Settings.GetMaxLeasedPerGroup() > 0 {
 		for _, member := range v.membersOf(l) {
-			g := Record(v, store.GroupKey(member.Id, hash), &fsmpb.Group{})
+			g := Get(v, store.GroupKey(member.Id, hash), &fsmpb.Group{})
 			leased += g.GetHeld() - g.GetDelayed()
 		}
 	}
-	r := Record(v, store.GroupRateKey(l.Id, hash), &fsmpb.GroupRate{})
+	r := Get(v, store.GroupRateKey(l.Id, hash), &fsmpb.GroupRate{})
 	return queuestate.RoomOfGroup(l, r, leased, v.now()).ForMember(r.GetLine(), q)
 }
 
@@ -131,7 +131,7 @@ func (v *View) addLimiterState(q *fsmpb.Queue, g *fsmpb.GroupInfo) {
 	if l.GetGroupRates().GetCount() == 0 || g.Name == "" {
 		return
 	}
-	r := Record(v, store.GroupRateKey(l.Id, jobstate.HashOfGroup(g.Name)), &fsmpb.GroupRate{})
+	r := Get(v, store.GroupRateKey(l.Id, jobstate.HashOfGroup(g.Name)), &fsmpb.GroupRate{})
 	if r.GetPause().GetUntilMs() > g.Pause.GetUntilMs() {
 		g.Pause = r.Pause
 	}

@@ -53,7 +53,7 @@ func (v *View) followOutput(by *access.Caller, first *fsmpb.Queue, number, after
 		}
 		job := &fsmpb.PeekedMessage{Number: number, State: m.State, KeepS: jobstate.KeepOf(q, &m)}
 		if m.State == jobstate.Moved {
-			if q = Record(v, store.QueueKey(m.Output), &fsmpb.Queue{}); m.Flags&jobstate.DiedHere == 0 {
+			if q = Get(v, store.QueueKey(m.Output), &fsmpb.Queue{}); m.Flags&jobstate.DiedHere == 0 {
 				continue
 			}
 			job.State, job.Queue = jobstate.Dead, m.Output
@@ -83,7 +83,7 @@ func (r *outputReader) isFull() bool {
 
 // readPages adds the chunks of the pages after the position. It returns false if a page is missing.
 func (r *outputReader) readPages(v *View, queue, number uint64) bool {
-	head := Record(v, store.LiveOutputKey(queue, number, jobstate.OutputHead), &fsmpb.OutputPage{})
+	head := Get(v, store.LiveOutputKey(queue, number, jobstate.OutputHead), &fsmpb.OutputPage{})
 	if head == nil {
 		return false
 	}
@@ -93,7 +93,7 @@ func (r *outputReader) readPages(v *View, queue, number uint64) bool {
 			if head.Ends[i] <= r.position || r.isFull() {
 				continue
 			}
-			if page = Record(v, store.LiveOutputKey(queue, number, pageNumber), &fsmpb.OutputPage{}); page == nil {
+			if page = Get(v, store.LiveOutputKey(queue, number, pageNumber), &fsmpb.OutputPage{}); page == nil {
 				return false
 			}
 		}

@@ -245,7 +245,7 @@ func (p *page) attempted(number uint64) (m jobstate.Message, failures []*fsmpb.F
 		return m, nil, false
 	}
 	if m.Failed {
-		failures = Record(p.v, store.FailuresKey(p.queue.Id, number), &fsmpb.Failures{}).GetFailures()
+		failures = Get(p.v, store.FailuresKey(p.queue.Id, number), &fsmpb.Failures{}).GetFailures()
 	}
 	ok = FailuresMatch(failures, f.GetError(), p.discards) && (!p.onlyFailed || m.AwaitsRetry(failures))
 	return m, failures, ok && p.hasEnteredInTime(&m)

@@ -56,7 +56,7 @@ func (v *View) peekOne(by *access.Caller, c *fsmpb.PeekMessages) *fsmpb.QueryRes
 // addSteps adds the entries to a job that was found through q, and reports whether it still has them.
 func (v *View) addSteps(by *access.Caller, q *fsmpb.Queue, m *fsmpb.PeekedMessage) (ok bool) {
 	if m.Queue != "" {
-		q = Record(v, store.QueueKey(m.Queue), &fsmpb.Queue{})
+		q = Get(v, store.QueueKey(m.Queue), &fsmpb.Queue{})
 	}
 	m.Steps, ok = v.steps(q.GetId(), m.Number, m.StepCount)
 	if by.Lacks(fsmpb.Verb_RECEIVE, q.GetName()) != nil {
@@ -82,7 +82,7 @@ func (v *View) named(by *access.Caller, q *fsmpb.Queue, c *fsmpb.PeekMessages) (
 		return m, err
 	}
 	v.freeze() // a newer job may have replaced it between two reads
-	if now := Record(v, store.QueueKey(q.Name), &fsmpb.Queue{}); now.GetId() == q.Id {
+	if now := Get(v, store.QueueKey(q.Name), &fsmpb.Queue{}); now.GetId() == q.Id {
 		q = now
 	}
 	return v.keyed(by, q, text, v.takenKey(q, text), c.Ended)
@@ -144,7 +144,7 @@ func (v *View) follow(by *access.Caller, first *fsmpb.Queue, number uint64) (*fs
 			}
 			return found, nil
 		}
-		if q = Record(v, store.QueueKey(m.Output), &fsmpb.Queue{}); m.Flags&jobstate.DiedHere != 0 {
+		if q = Get(v, store.QueueKey(m.Output), &fsmpb.Queue{}); m.Flags&jobstate.DiedHere != 0 {
 			if content := v.Message(q.GetId(), number); content != nil {
 				found.Message, found.StepCount = content, uint32(v.messageState(q.Id, number).Entries)
 			}
@@ -167,7 +167,7 @@ func (v *View) readWhole(q *fsmpb.Queue, number uint64) (jobstate.Message, *fsmp
 	}
 	var failures []*fsmpb.Failure
 	if m.Failed {
-		failures = Record(v, store.FailuresKey(q.Id, number), &fsmpb.Failures{}).GetFailures()
+		failures = Get(v, store.FailuresKey(q.Id, number), &fsmpb.Failures{}).GetFailures()
 	}
 	shown := m
 	found := v.peeked(q, &shown, content, failures)
@@ -203,13 +203,13 @@ func (v *View) newestInIndex(q *fsmpb.Queue, text string, late uint64, ended boo
 		}
 	}
 	if v.frozen == nil { // the job may have entered the index since the caller has read the queue
-		q = Record(v, store.QueueKey(q.Name), &fsmpb.Queue{})
+		q = Get(v, store.QueueKey(q.Name), &fsmpb.Queue{})
 	}
 	if open := max(lateOpen, v.newestWithKey(q, jobstate.IndexEntry{Text: text, Ended: false})); open != 0 || !ended {
 		return open
 	}
 	if v.frozen == nil { // it may have ended since
-		q = Record(v, store.QueueKey(q.GetName()), &fsmpb.Queue{})
+		q = Get(v, store.QueueKey(q.GetName()), &fsmpb.Queue{})
 	}
 	return max(lateEnded, v.newestWithKey(q, jobstate.IndexEntry{Text: text, Ended: true}))
 }
@@ -263,7 +263,7 @@ func (v *View) CheckLeases(by *access.Caller, c *fsmpb.CheckLeases) *fsmpb.Query
 		m, ok := jobstate.Decode(r.Number, value)
 		if !ok || m.State > jobstate.Dead || r.Queue != q.Id || m.Deliveries != r.Delivery || m.Received == 0 || m.State != jobstate.Leased && q.Settings.GetFifo() != 0 {
 			lost.Positions = append(lost.Positions, uint32(i))
-		} else if (&queuestate.Record{Rec: q}).IsInterrupted(&m) {
+		} else if (&queuestate.Queue{Rec: q}).IsInterrupted(&m) {
 			lost.Interrupt = append(lost.Interrupt, uint32(i))
 		}
 	}

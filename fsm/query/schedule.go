@@ -30,7 +30,7 @@ func (rd *Reader) PlannedUntil(now int64) []*fsmpb.Schedule {
 
 // ScheduledGroup returns the group of a schedule's message, or "" if there is no such schedule.
 func (v *View) ScheduledGroup(name string) string {
-	return Record(v, store.ScheduleKey(name), &fsmpb.Schedule{}).GetMessage().GetGroup()
+	return Get(v, store.ScheduleKey(name), &fsmpb.Schedule{}).GetMessage().GetGroup()
 }
 
 // FailingSchedules returns how many schedules of each queue could not send their last message.
@@ -51,8 +51,8 @@ func (v *View) SkippingSchedules() map[ScheduleSkip]int {
 		if r.DuplicateOf == 0 || r.Paused {
 			continue
 		}
-		how := Record(v, store.ScheduleKey(r.Name), &fsmpb.Schedule{}).GetMessage().GetIfExists()
-		settings := Record(v, store.QueueKey(r.Queue), &fsmpb.Queue{}).GetSettings()
+		how := Get(v, store.ScheduleKey(r.Name), &fsmpb.Schedule{}).GetMessage().GetIfExists()
+		settings := Get(v, store.QueueKey(r.Queue), &fsmpb.Queue{}).GetSettings()
 		if how == jobstate.ByWindow && settings.GetDeduplicationWindowS() > 0 {
 			skipping[ScheduleSkip{r.Queue, "window"}]++
 		} else if how != fsmpb.IfExists_AS_SIGNAL {
@@ -171,7 +171,7 @@ func (rd *Reader) DueQueues(now int64) (names []string) {
 func (rd *Reader) Firings(name string, now int64, limit int) (firings []*fsmpb.Firing) {
 	v := rd.CurrentView()
 	defer v.Close()
-	q := &queuestate.Record{Rec: Record(v, store.QueueKey(name), &fsmpb.Queue{})}
+	q := &queuestate.Queue{Rec: Get(v, store.QueueKey(name), &fsmpb.Queue{})}
 	all := q.Rec.GetSchedules()
 	if all.GetFirstMs() == 0 || all.FirstMs > now || q.FreePlaces() == 0 {
 		return nil

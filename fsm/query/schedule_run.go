@@ -35,7 +35,7 @@ func (rd *Reader) ScheduleRuns(user *fsmpb.Caller, names []string, limit int) ma
 	defer v.Close()
 	by, all := &access.Caller{ID: user.GetId(), Can: user.GetCan(), Origins: v}, map[string]ScheduleRuns{}
 	for _, name := range names {
-		schedule := Record(v, store.ScheduleKey(name), &fsmpb.Schedule{})
+		schedule := Get(v, store.ScheduleKey(name), &fsmpb.Schedule{})
 		if q, err := v.queueFor(by, fsmpb.Verb_RECEIVE, schedule.GetQueue()); err == nil {
 			search := runSearch{
 				v: v, by: by, queue: q, schedule: schedule, limit: limit,
@@ -61,7 +61,7 @@ type runSearch struct {
 
 func (s *runSearch) find() (runs ScheduleRuns) {
 	var numbers []uint64
-	key := (&queuestate.Record{Rec: s.queue}).KeyOf(s.schedule.Message)
+	key := (&queuestate.Queue{Rec: s.queue}).KeyOf(s.schedule.Message)
 	isIndexed := key != ""
 	if isIndexed {
 		numbers = s.withKey(key)

@@ -52,7 +52,7 @@ func jobsIn(q *fsmpb.Queue, f *fsmpb.MessageFilter) (n uint64) {
 		if list == jobstate.FinishedLine {
 			return q.Finished.GetCount()
 		}
-		n += *(&queuestate.Record{Rec: q}).Counter(list)
+		n += *(&queuestate.Queue{Rec: q}).Counter(list)
 	}
 	return n
 }

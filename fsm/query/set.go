@@ -20,7 +20,7 @@ func (rd *Reader) ExpiredSets() int64 { return rd.published.ExpiredSets.Load() }
 
 // GetSet returns a set, if the caller may see it.
 func (v *View) GetSet(by *access.Caller, c *fsmpb.GetSet) *fsmpb.QueryResult {
-	rec := Record(v, store.SetKey(c.Name), &fsmpb.Set{})
+	rec := Get(v, store.SetKey(c.Name), &fsmpb.Set{})
 	if rec == nil || c.Id != 0 && c.Id != rec.Id {
 		return &fsmpb.QueryResult{Error: errcode.Reject(errcode.SetNotFound)}
 	}
@@ -55,7 +55,7 @@ func (v *View) setOfFilter(f *fsmpb.MessageFilter) uint64 {
 	if f.GetSet() == "" {
 		return 0
 	}
-	return Record(v, store.SetKey(f.Set), &fsmpb.Set{}).GetId()
+	return Get(v, store.SetKey(f.Set), &fsmpb.Set{}).GetId()
 }
 
 // OpenMembers returns the number of members that have not ended.

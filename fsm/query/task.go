@@ -11,7 +11,7 @@ import (
 )
 
 // RunningTasks returns the tasks that the leader must continue. Callers must not change them.
-func (rd *Reader) RunningTasks() []*fsmpb.Task { return *rd.published.Running.Load() }
+func (rd *Reader) RunningTasks() []*fsmpb.Task { return *rd.published.RunningTasks.Load() }
 
 // listTasks lists the tasks of one queue, or of all queues that the caller may look at.
 func (v *View) listTasks(by *access.Caller, c *fsmpb.ListTasks) *fsmpb.QueryResult {

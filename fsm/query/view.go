@@ -68,8 +68,8 @@ func (v *View) Close() {
 	}
 }
 
-// IsEmpty reports whether the state machine was closed before the view was opened.
-func (v *View) IsEmpty() bool { return v.closed }
+// StateIsClosed reports whether the state machine was closed before the view was opened.
+func (v *View) StateIsClosed() bool { return v.closed }
 
 // Get returns the value under a key of the store.
 func (v *View) Get(key []byte) ([]byte, bool) {
@@ -108,7 +108,7 @@ func (v *View) scanFew(lower, upper []byte, f func(key, value []byte) bool) {
 }
 
 // Cluster returns the cluster record, or nil before the first command was applied.
-func (v *View) Cluster() *fsmpb.Cluster { return Record(v, store.ClusterKey(), &fsmpb.Cluster{}) }
+func (v *View) Cluster() *fsmpb.Cluster { return Get(v, store.ClusterKey(), &fsmpb.Cluster{}) }
 
 // now returns the clock of the state in milliseconds.
 func (v *View) now() int64 {
@@ -120,11 +120,11 @@ func (v *View) now() int64 {
 }
 
 // User returns a user, or nil.
-func (v *View) User(name string) *fsmpb.User { return Record(v, store.UserKey(name), &fsmpb.User{}) }
+func (v *View) User(name string) *fsmpb.User { return Get(v, store.UserKey(name), &fsmpb.User{}) }
 
 // Message returns the content of a message, or nil if it was deleted.
 func (v *View) Message(queue, number uint64) *fsmpb.Message {
-	return Record(v, store.MessageKey(queue, number), &fsmpb.Message{})
+	return Get(v, store.MessageKey(queue, number), &fsmpb.Message{})
 }
 
 // Members returns all members, sorted by ID.
@@ -151,11 +151,11 @@ func (rd *Reader) Members() (all []*fsmpb.Member) {
 }
 
 // Keys returns the secrets that all members share, or nil before the first command was applied.
-func (v *View) Keys() *fsmpb.Keys { return Record(v, store.KeysKey(), &fsmpb.Keys{}) }
+func (v *View) Keys() *fsmpb.Keys { return Get(v, store.KeysKey(), &fsmpb.Keys{}) }
 
 // Queue returns a queue with the age of its oldest message, or nil.
 func (v *View) Queue(name string) *fsmpb.QueueInfo {
-	rec := Record(v, store.QueueKey(name), &fsmpb.Queue{})
+	rec := Get(v, store.QueueKey(name), &fsmpb.Queue{})
 	if rec == nil {
 		return nil
 	}
@@ -249,11 +249,11 @@ func (rd *Reader) FillMessages(r *fsmpb.ReceiveResult) {
 			}
 		}
 		if d.Failed {
-			all := Record(v, store.FailuresKey(queue, d.Number), &fsmpb.Failures{}).GetFailures()
+			all := Get(v, store.FailuresKey(queue, d.Number), &fsmpb.Failures{}).GetFailures()
 			d.Failures = slices.DeleteFunc(all, func(f *fsmpb.Failure) bool { return f.Delivery >= d.Delivery })
 		}
 		if d.HasTries {
-			d.Tries = Record(v, store.StepKey(queue, d.Number, store.TriesSlot), &fsmpb.Tries{}).GetTries()
+			d.Tries = Get(v, store.StepKey(queue, d.Number, store.TriesSlot), &fsmpb.Tries{}).GetTries()
 		}
 		isWhole := d.Message != nil
 		if isWhole && d.StepCount > 0 {
@@ -267,8 +267,8 @@ func (rd *Reader) FillMessages(r *fsmpb.ReceiveResult) {
 	r.Deliveries = kept
 }
 
-// Record decodes the record under a key into m, and returns m. It returns nil if there is none.
-func Record[M proto.Message](v *View, key []byte, m M) (none M) {
+// Get decodes the record under a key into m, and returns m. It returns nil if there is none.
+func Get[M proto.Message](v *View, key []byte, m M) (none M) {
 	b, ok := v.Get(key)
 	if !ok {
 		return none
@@ -344,7 +344,7 @@ func (v *View) JoinKeys() (keys []*fsmpb.JoinKey) {
 func (v *View) steps(queue, number uint64, count uint32) ([]*fsmpb.Step, bool) {
 	all := make([]*fsmpb.Step, count)
 	for position := range all {
-		if all[position] = Record(v, store.StepKey(queue, number, uint16(position)), &fsmpb.Step{}); all[position] == nil {
+		if all[position] = Get(v, store.StepKey(queue, number, uint16(position)), &fsmpb.Step{}); all[position] == nil {
 			return nil, false
 		}
 		e := all[position]

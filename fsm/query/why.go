@@ -24,7 +24,7 @@ func (v *View) why(by *access.Caller, q *fsmpb.Queue, job *fsmpb.PeekedMessage) 
 	}
 	g := q.Plain
 	if m.Group != "" {
-		g = Record(v, store.GroupKey(q.Id, jobstate.HashOfGroup(m.Group)), &fsmpb.Group{})
+		g = Get(v, store.GroupKey(q.Id, jobstate.HashOfGroup(m.Group)), &fsmpb.Group{})
 	}
 	r := v.blocker(q, g, &m, job)
 	r.Queue = queuestate.Info(q)
@@ -37,7 +37,7 @@ func (v *View) why(by *access.Caller, q *fsmpb.Queue, job *fsmpb.PeekedMessage) 
 	if number := r.Job; number != 0 {
 		in, name := q, r.JobQueue
 		if r.Job, r.JobQueue = 0, ""; name != "" {
-			in = Record(v, store.QueueKey(name), &fsmpb.Queue{})
+			in = Get(v, store.QueueKey(name), &fsmpb.Queue{})
 		}
 		if other, _ := v.follow(by, in, number); other != nil && other.Queue == "" {
 			r.Job, r.JobQueue, r.JobState = number, name, other.State
@@ -55,9 +55,9 @@ func (v *View) blocker(q *fsmpb.Queue, g *fsmpb.Group, m *jobstate.Message, job 
 	reason := func(blocker string, untilMS int64, other uint64) *fsmpb.WaitReason {
 		return &fsmpb.WaitReason{Blocker: blocker, UntilMs: untilMS, Job: other}
 	}
-	limits, perGroup := &queuestate.Record{Rec: q}, q.Settings.GetMaxLeasedPerGroup()
-	groupRate := Record(v, store.GroupRateKey(q.Id, jobstate.HashOfGroup(m.Group)), &fsmpb.GroupRate{})
-	starts, nextStart := limits.Allowed(v.now())
+	rules, perGroup := &queuestate.Queue{Rec: q}, q.Settings.GetMaxLeasedPerGroup()
+	groupRate := Get(v, store.GroupRateKey(q.Id, jobstate.HashOfGroup(m.Group)), &fsmpb.GroupRate{})
+	starts, nextStart := rules.Allowed(v.now())
 	switch n := len(job.Failures); {
 	case v.Cluster().GetPaused():
 		return reason(errcode.BlockedByClusterPause, 0, 0)
@@ -71,7 +71,7 @@ func (v *View) blocker(q *fsmpb.Queue, g *fsmpb.Group, m *jobstate.Message, job 
 		return reason(errcode.BlockedByWait, job.UntilMs, 0)
 	case m.State == jobstate.Delayed && n > 0 && job.Failures[n-1].UntilMs == m.At:
 		return reason(errcode.BlockedByBackoff, m.At, 0)
-	case m.State == jobstate.Delayed && v.runsAloneNext(limits, *m, job.Failures):
+	case m.State == jobstate.Delayed && v.runsAloneNext(rules, *m, job.Failures):
 		return reason(errcode.BlockedByIsolation, m.At, 0)
 	case m.State == jobstate.Delayed:
 		return reason(errcode.BlockedByDelay, m.At, 0)
@@ -87,9 +87,9 @@ func (v *View) blocker(q *fsmpb.Queue, g *fsmpb.Group, m *jobstate.Message, job 
 		return reason(errcode.BlockedByGroupPause, groupRate.GetPause().GetUntilMs(), groupRate.GetPause().GetJob())
 	case queuestate.RoomBesideTargets(q) == 0:
 		return reason(errcode.BlockedByFullTarget, 0, 0)
-	case limits.IsFIFO() && g.GetHeld() > 0:
+	case rules.IsFIFO() && g.GetHeld() > 0:
 		return reason(errcode.BlockedByFIFO, 0, v.headOfGroup(q, g))
-	case q.HoldsFrom != 0 && !m.Resumes, limits.IsStalled() && q.Leased > 0:
+	case q.HoldsFrom != 0 && !m.Resumes, rules.IsStalled() && q.Leased > 0:
 		return reason(errcode.BlockedByQuota, 0, 0)
 	case q.Draining != 0 && !v.mayDrain(q, m):
 		return reason(errcode.BlockedByQuota, 0, q.Draining)
@@ -97,7 +97,7 @@ func (v *View) blocker(q *fsmpb.Queue, g *fsmpb.Group, m *jobstate.Message, job 
 		return reason(errcode.BlockedByGroupLeases, 0, 0)
 	case g.GetLimited() && !m.Resumes:
 		return reason(errcode.BlockedByGroupRate, groupRate.GetDueMs(), 0)
-	case limits.Room() == 0:
+	case rules.Room() == 0:
 		return reason(errcode.BlockedByLeases, 0, 0)
 	case starts == 0 && !m.Resumes:
 		return reason(errcode.BlockedByRate, nextStart, 0)
@@ -106,12 +106,12 @@ func (v *View) blocker(q *fsmpb.Queue, g *fsmpb.Group, m *jobstate.Message, job 
 }
 
 // runsAloneNext reports whether the next delivery of a pushed job will have Alone, as in pushed.
-func (v *View) runsAloneNext(q *queuestate.Record, m jobstate.Message, failures []*fsmpb.Failure) bool {
+func (v *View) runsAloneNext(q *queuestate.Queue, m jobstate.Message, failures []*fsmpb.Failure) bool {
 	if m.Attempts++; q.IsLastAttempt(&m) {
 		return m.Unconfirmed && m.HasLostLease(failures)
 	}
 	tries := func() []*fsmpb.Try {
-		return Record(v, store.StepKey(q.Rec.Id, m.Number, store.TriesSlot), &fsmpb.Tries{}).GetTries()
+		return Get(v, store.StepKey(q.Rec.Id, m.Number, store.TriesSlot), &fsmpb.Tries{}).GetTries()
 	}
 	return m.Unconfirmed && m.Counted && v.now() < m.EndOfIsolation(failures, tries)
 }

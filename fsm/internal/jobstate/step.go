@@ -21,7 +21,7 @@ type Workflow struct {
 	Resumes bool // its wait has ended, so no rate applies (see fsm/workflow.go). Never changes while it is ready
 	Overdue bool // its retention has ended during its lease
 	Handled bool // it has saved or tried a step, or has waited, in this dead-letter queue
-	Binds   bool // see unreadFieldsLevel
+	Binds   bool // see unreadFieldsLevel in fsm/level.go
 
 	Shielded bool // it works for a saga (see fsm/interruption.go)
 
@@ -50,7 +50,7 @@ type Workflow struct {
 type cleanUp struct {
 	Saga
 	ReadSignals uint16 // its oldest signals, among which it has read all sends (see fsm/if_exists_signal.go)
-	AbandonedIn string // see unreadFieldsLevel
+	AbandonedIn string // see unreadFieldsLevel in fsm/level.go
 }
 
 // Control is the part of a workflow for restarts, keys and dead letters.

@@ -25,7 +25,7 @@ type Queue struct {
 	Blocked  atomic.Pointer[BlockedJob]    // nil: no worker waits for room
 	Members  atomic.Pointer[[]string]      // of a limiter, sorted; nil: none
 
-	FreePlaces atomic.Uint64                    // see queuestate.Record.FreePlaces
+	FreePlaces atomic.Uint64                    // see queuestate.Queue.FreePlaces
 	Quota      atomic.Pointer[queuestate.Quota] // nil: none
 
 	ID               uint64 // of the queue; never changes

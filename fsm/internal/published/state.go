@@ -10,17 +10,17 @@ import (
 
 // State has the values that the writer publishes after each commit. Any goroutine may read them.
 type State struct {
-	Queues  atomic.Pointer[sync.Map] // queue name -> *published. A snapshot from another node replaces the map
-	Applied atomic.Uint64            // index of the last committed entry
-	Now     atomic.Int64             // clock of the state in ms
-	NextDue atomic.Int64             // time of the first timer in ms
-	Running atomic.Pointer[[]*fsmpb.Task]
-	Plan    atomic.Pointer[Plan]
-	Keys    atomic.Pointer[fsmpb.Keys]
-	APIKeys atomic.Pointer[sync.Map] // hash -> *fsmpb.APIKey
-	Issuers atomic.Pointer[fsmpb.IssuerList]
-	Level   atomic.Uint32
-	Paused  atomic.Bool
+	Queues       atomic.Pointer[sync.Map]      // queue name -> *Queue. A snapshot from another node replaces the map
+	Applied      atomic.Uint64                 // index of the last committed entry
+	Now          atomic.Int64                  // clock of the state in ms
+	NextDue      atomic.Int64                  // time of the first timer in ms
+	RunningTasks atomic.Pointer[[]*fsmpb.Task] // bulk operations that have not ended
+	Plan         atomic.Pointer[Plan]
+	Keys         atomic.Pointer[fsmpb.Keys]
+	APIKeys      atomic.Pointer[sync.Map] // hash -> *fsmpb.APIKey
+	Issuers      atomic.Pointer[fsmpb.IssuerList]
+	Level        atomic.Uint32
+	Paused       atomic.Bool
 
 	Kept atomic.Uint64 // finished jobs of all queues
 

@@ -2,7 +2,7 @@
 // queries and the checks share them, so a query explains a job by the rule that a receive applies.
 // It never writes to the store.
 //
-// Record is a queue's record with these rules (queue.go). The working copy of a queue in package fsm
+// Queue is a queue's record with these rules (queue.go). The working copy of a queue in package fsm
 // embeds it, and a reader makes one from the stored record.
 //
 //   - Deliveries: order.go, rate.go, limiter.go, and limiter_line.go for the turns of a limiter's members.

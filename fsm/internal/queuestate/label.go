@@ -26,7 +26,7 @@ func LabelIn(attributes []*fsmpb.Attribute, label string) *fsmpb.Attribute {
 func ValueOfLabel(a *fsmpb.Attribute) string { return a.GetStringValue() + string(a.GetBinaryValue()) }
 
 // HasLabels reports whether a queue indexes its jobs by labels.
-func (q *Record) HasLabels() bool { return len(q.Rec.Settings.GetLabels()) > 0 }
+func (q *Queue) HasLabels() bool { return len(q.Rec.Settings.GetLabels()) > 0 }
 
 // LabelHashBytes is the size of the hash of a label with its value.
 const LabelHashBytes = 8
@@ -56,11 +56,11 @@ func LabelKey(queue uint64, hash []byte, number uint64) []byte {
 }
 
 // HashesOf returns the hashes under which a queue indexes a job.
-func (q *Record) HashesOf(job *fsmpb.Message) []byte {
+func (q *Queue) HashesOf(job *fsmpb.Message) []byte {
 	return LabelHashes(q.Rec.Settings.GetLabels(), job.Group, codec.ContentOf(job.Content).Attributes)
 }
 
 // IndexesLabelsOf reports whether the job with a number belongs in the index.
-func (q *Record) IndexesLabelsOf(number uint64) bool {
+func (q *Queue) IndexesLabelsOf(number uint64) bool {
 	return q.HasLabels() && (number < q.Rec.Unindexed.GetFirst() || number >= q.Rec.Unindexed.GetEnd())
 }

@@ -28,7 +28,7 @@ func stepOfSecond(settings *fsmpb.QueueSettings) Rate {
 
 // RoomOfLimiter returns the free room of a limiter.
 func RoomOfLimiter(rec *fsmpb.Queue, now int64) FreeRoom {
-	limits, leased := Record{Rec: rec}, rec.Limiter.Leased
+	limits, leased := Queue{Rec: rec}, rec.Limiter.Leased
 	starts, nextStart := limits.Allowed(now)
 	if rec.Settings.GetMaxPerSecond() > 0 {
 		inStep, nextStep := stepOfSecond(rec.Settings).Allows(rec.Recent, now)
@@ -86,7 +86,7 @@ func RoomOfGroup(limiter *fsmpb.Queue, r *fsmpb.GroupRate, leased uint64, now in
 const idleLineMS = 3_600_000
 
 // GroupLineDue returns when the line in a limiter's record of a group needs a review, or 0 if there is none.
-func (q *Record) GroupLineDue(r *fsmpb.GroupRate, now int64) int64 {
+func (q *Queue) GroupLineDue(r *fsmpb.GroupRate, now int64) int64 {
 	if len(r.Line) == 0 {
 		return 0
 	}
@@ -98,7 +98,7 @@ func (q *Record) GroupLineDue(r *fsmpb.GroupRate, now int64) int64 {
 }
 
 // IsLimiter reports whether the record is that of a limiter.
-func (q *Record) IsLimiter() bool { return q.Rec.Settings.GetLimiter() != 0 }
+func (q *Queue) IsLimiter() bool { return q.Rec.Settings.GetLimiter() != 0 }
 
 // ForMember returns the part of the room that a line leaves to a member.
 func (r FreeRoom) ForMember(tickets Line, q *fsmpb.Queue) FreeRoom {

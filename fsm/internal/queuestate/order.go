@@ -7,13 +7,13 @@ import (
 )
 
 // Holds reports whether a message counts for Group.held.
-func (q *Record) Holds(m *jobstate.Message) bool {
+func (q *Queue) Holds(m *jobstate.Message) bool {
 	return m.State == jobstate.Leased || m.State == jobstate.Delayed && m.Deliveries > 0 && q.IsFIFO() && !m.AwaitsKey()
 }
 
 // TurnOf returns the place of a group among those that can deliver, or false if it cannot. A limit of
 // leases does not count here, so that a new limit needs no new places.
-func (q *Record) TurnOf(g *jobstate.Group) (store.Turn, bool) {
+func (q *Queue) TurnOf(g *jobstate.Group) (store.Turn, bool) {
 	if g.Rec.Ready == 0 || g.Rec.Paused || g.Rec.Waits || g.Rec.Limited && g.At(0).Priority <= limits.MaxPriority || g.Rec.Held > 0 && q.IsFIFO() {
 		return store.Turn{}, false
 	}
@@ -21,7 +21,7 @@ func (q *Record) TurnOf(g *jobstate.Group) (store.Turn, bool) {
 }
 
 // Room returns how many messages receives can lease now, if enough are ready and the rates allow it.
-func (q *Record) Room() uint64 {
+func (q *Queue) Room() uint64 {
 	settings := q.Rec.Settings
 	if settings.GetPaused() != 0 || q.Rec.Pause != nil {
 		return 0

@@ -13,15 +13,15 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/setting"
 )
 
-// Record is the record of a queue with the rules that need nothing else, so that the writer and
+// Queue is the record of a queue with the rules that need nothing else, so that the writer and
 // the readers share them.
-type Record struct {
+type Queue struct {
 	Rec   *fsmpb.Queue
 	Quota *Quota // nil: none, or the reader does not need it
 }
 
 // Counter returns the number of messages in a state, or of the items in another timeline.
-func (q *Record) Counter(state fsmpb.MessageState) *uint64 {
+func (q *Queue) Counter(state fsmpb.MessageState) *uint64 {
 	switch state {
 	case jobstate.Ready:
 		return &q.Rec.Ready
@@ -38,10 +38,10 @@ func (q *Record) Counter(state fsmpb.MessageState) *uint64 {
 }
 
 // Length returns the number of messages in all states.
-func (q *Record) Length() uint64 { return q.Rec.Ready + q.Rec.Delayed + q.Rec.Leased + q.Rec.Dead }
+func (q *Queue) Length() uint64 { return q.Rec.Ready + q.Rec.Delayed + q.Rec.Leased + q.Rec.Dead }
 
 // IsFIFO reports whether the messages of each group are delivered in order, one after the other.
-func (q *Record) IsFIFO() bool { return q.Rec.Settings.GetFifo() != 0 }
+func (q *Queue) IsFIFO() bool { return q.Rec.Settings.GetFifo() != 0 }
 
 // Info returns the part of a queue record that the API shows.
 func Info(rec *fsmpb.Queue) *fsmpb.QueueInfo {
@@ -71,13 +71,13 @@ func StoresNothing(q *fsmpb.Queue) *fsmpb.Error {
 }
 
 // IsTopic reports whether the record is that of a topic.
-func (q *Record) IsTopic() bool { return q.Rec.Settings.GetTopic() != 0 }
+func (q *Queue) IsTopic() bool { return q.Rec.Settings.GetTopic() != 0 }
 
 // IsTemporary reports whether a queue is deleted when it is idle.
-func (q *Record) IsTemporary() bool { return q.Rec.Settings.GetDeleteWhenIdleS() > 0 }
+func (q *Queue) IsTemporary() bool { return q.Rec.Settings.GetDeleteWhenIdleS() > 0 }
 
 // KeyOf returns the deduplication key of a new message, or an empty text.
-func (q *Record) KeyOf(n *fsmpb.NewMessage) string {
+func (q *Queue) KeyOf(n *fsmpb.NewMessage) string {
 	if n.GetKey() != "" || q.Rec.Settings.GetDeduplicateContent() == 0 {
 		return n.GetKey()
 	}
@@ -89,29 +89,29 @@ func (q *Record) KeyOf(n *fsmpb.NewMessage) string {
 }
 
 // IsLastAttempt reports whether a job has reached max_attempts.
-func (q *Record) IsLastAttempt(m *jobstate.Message) bool {
+func (q *Queue) IsLastAttempt(m *jobstate.Message) bool {
 	limit := q.Rec.Settings.GetMaxAttempts()
 	return limit > 0 && m.Attempts >= limit
 }
 
 // IsInterruptible reports whether a stop or a replacement interrupts a job (see fsm/interruption.go).
 // Sagas and dead letters have their own rules for stops.
-func (q *Record) IsInterruptible(m *jobstate.Message) bool {
+func (q *Queue) IsInterruptible(m *jobstate.Message) bool {
 	return q.Rec.Settings.GetInterruptible() != 0 && !m.IsSaga() && m.Source == "" && !m.Shielded
 }
 
 // IsInterrupted reports whether a job should end its run, and must not begin another one.
-func (q *Record) IsInterrupted(m *jobstate.Message) bool {
+func (q *Queue) IsInterrupted(m *jobstate.Message) bool {
 	return m.HasPendingStop() && q.IsInterruptible(m)
 }
 
 // MaxFinished returns how many finished jobs a queue keeps.
-func (q *Record) MaxFinished() uint64 {
+func (q *Queue) MaxFinished() uint64 {
 	return setting.MaxFinished(q.Rec.Settings)
 }
 
 // HasTooManyFinished reports whether a timer must remove finished jobs before their time.
-func (q *Record) HasTooManyFinished() bool {
+func (q *Queue) HasTooManyFinished() bool {
 	return q.Rec.Finished.GetToTrim() > 0 || q.Rec.Finished.GetCount() > q.MaxFinished()
 }
 
@@ -139,14 +139,14 @@ func (t *Quota) isCrowded() bool {
 }
 
 // MayHold reports whether a hold helps. Children are never held back, because their parents wait.
-func (q *Record) MayHold(from uint64) bool {
+func (q *Queue) MayHold(from uint64) bool {
 	steps := q.Rec.Steps
 	hasMany := steps.GetWaiting() > 0 && steps.Waiting+steps.Resuming+q.Rec.Leased >= from
 	return q.Quota.isCrowded() && hasMany && steps.GetChildren() == 0
 }
 
 // IsStalled reports whether a queue leases at most one job, because it is far beyond its quota.
-func (q *Record) IsStalled() bool { return q.Rec.StalledAbove != 0 }
+func (q *Queue) IsStalled() bool { return q.Rec.StalledAbove != 0 }
 
 // IsAtCeiling reports whether a quota, which can be nil, has used up its headroom.
 func (t *Quota) IsAtCeiling() bool {

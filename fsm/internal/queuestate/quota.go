@@ -13,7 +13,7 @@ type Quota struct {
 	Rec                     atomic.Pointer[fsmpb.Quota] // never changed, only replaced
 	Open, Finished, Objects atomic.Int64
 	ProducerSets            int64        // the objects with Set.of_producer
-	ScheduleBytes           int64        // the part of open that customer schedules have
+	ScheduleBytes           int64        // the part of Open that customer schedules have
 	TrimmingUntilMS         atomic.Int64 // not stored, so no result may depend on it
 
 	Queues     map[uint64]bool // by ID
@@ -65,7 +65,7 @@ func (all *Quotas) CountObjects(name string, kind need, n int32) {
 	}
 }
 
-// Add caches a record. The caller adds the result to sorted.
+// Add caches a record. The caller adds the result to Sorted.
 func (all *Quotas) Add(rec *fsmpb.Quota) *Quota {
 	t := &Quota{Queues: map[uint64]bool{}}
 	t.Rec.Store(rec)
@@ -81,10 +81,6 @@ func (t *Quota) Info() *fsmpb.QuotaInfo {
 		OpenBytes: t.Open.Load(), FinishedBytes: t.Finished.Load(), Objects: t.Objects.Load(),
 	}
 }
-
-// ForSteps is the highest fill factor of a quota (see fsm/quota_limit.go).
-// A save cannot be rejected, because the step has run.
-const ForSteps FillFactor = 3
 
 // IsAt reports whether the open jobs of a quota, which can be nil, have reached a limit.
 func (t *Quota) IsAt(f FillFactor) bool {

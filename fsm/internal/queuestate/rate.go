@@ -65,7 +65,7 @@ func (r Rate) WithoutEvent(recent []*fsmpb.Burst, at, now int64) ([]*fsmpb.Burst
 }
 
 // Allowed returns how many deliveries max_per_second and max_per_period allow now. If there are none, until is when the next one is.
-func (q *Record) Allowed(now int64) (deliveries uint64, until int64) {
+func (q *Queue) Allowed(now int64) (deliveries uint64, until int64) {
 	settings := q.Rec.Settings
 	deliveries = math.MaxUint64
 	if limit := settings.GetMaxPerSecond(); limit > 0 {
@@ -82,6 +82,6 @@ func (q *Record) Allowed(now int64) (deliveries uint64, until int64) {
 const Rated = fsmpb.MessageState(store.DueGroupRate)
 
 // GroupRate returns the rate that a queue allows to each of its groups.
-func (q *Record) GroupRate() Rate {
+func (q *Queue) GroupRate() Rate {
 	return PerPeriod(q.Rec.Settings, q.Rec.Settings.GetMaxPerPeriodPerGroup())
 }

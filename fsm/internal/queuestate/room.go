@@ -1,6 +1,7 @@
 package queuestate
 
-// FillFactor says how many times its max_length a kind of new jobs can fill a queue.
+// FillFactor says how many times a kind of new jobs can fill the max_length of a queue, or the
+// max_bytes of a quota.
 type FillFactor uint64
 
 const (
@@ -8,6 +9,9 @@ const (
 	ForSends FillFactor = 1
 	// ForWorkers applies to follow-up jobs and children, so that producers cannot block workers.
 	ForWorkers FillFactor = 2
+	// ForSteps applies only to a quota's max_bytes (see fsm/quota_limit.go). A save cannot be
+	// rejected, because the step has run, so beyond it a queue is stalled instead.
+	ForSteps FillFactor = 3
 	// ForListeners applies to the copies for a permanent subscriber that does not block its topic.
 	// Without a bound, one abandoned queue would fill the disks.
 	ForListeners FillFactor = 10
@@ -20,10 +24,10 @@ const (
 const ownQueueFactor = 1_000
 
 // Capacity returns how many messages a queue can have with a fill factor.
-func (q *Record) Capacity(f FillFactor) uint64 { return uint64(f) * q.Rec.Settings.GetMaxLength() }
+func (q *Queue) Capacity(f FillFactor) uint64 { return uint64(f) * q.Rec.Settings.GetMaxLength() }
 
 // FreePlaces returns how many more messages the max_length of a queue allows.
-func (q *Record) FreePlaces() uint64 {
+func (q *Queue) FreePlaces() uint64 {
 	return q.Capacity(ForSends) - min(q.Length(), q.Capacity(ForSends))
 }
 

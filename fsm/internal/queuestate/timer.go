@@ -3,13 +3,13 @@ package queuestate
 import "github.com/fastqueue/fastqueue/fsm/store"
 
 // HasTimer reports whether the record of a queue has the part with the time of a timer.
-func (q *Record) HasTimer(kind store.DueKind) bool {
+func (q *Queue) HasTimer(kind store.DueKind) bool {
 	return (kind != store.DueFinished || q.Rec.Finished != nil) && (kind != store.DueGroupRate || q.Rec.GroupRates != nil) &&
 		(kind != store.DueNotices || q.Rec.Notices != nil) && (kind != store.DueLabels || q.Rec.Unindexed != nil)
 }
 
 // Due returns when a timer of the queue expires; 0: there is none.
-func (q *Record) Due(kind store.DueKind) *int64 {
+func (q *Queue) Due(kind store.DueKind) *int64 {
 	switch kind {
 	case store.DueLeased:
 		return &q.Rec.LeaseDueMs

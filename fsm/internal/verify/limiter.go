@@ -38,7 +38,7 @@ func (v *queueVerifier) limiter() {
 	v.counts(v.name, "leased jobs of its members", rec.Limiter.Leased, leased)
 	v.counts(v.name, "ready jobs of its members", rec.Limiter.Ready, ready)
 	tickets := queuestate.Line(l.Rec.Limiter.Line)
-	isMember := func(q *queuestate.Record) bool { return q == l || slices.Contains(v.s.Members[l.Rec.Id], q) }
+	isMember := func(q *queuestate.Queue) bool { return q == l || slices.Contains(v.s.Members[l.Rec.Id], q) }
 	for _, t := range tickets {
 		if q := v.s.ByID[t.Member]; q == nil || !isMember(q) || tickets.TicketOf(t.Member) != t {
 			v.report("%s has a ticket for the ID %d, which is no member or has another one", v.name, t.Member)
@@ -92,7 +92,7 @@ func (v *verifier) groupRecord(queue, hash uint64) *fsmpb.Group {
 
 // waitingGroup checks that a limiter will end the wait of a group. That can be one that the queue has left.
 func (v *queueVerifier) waitingGroup(name string, g *jobstate.Group) {
-	hasTicket := func(l *queuestate.Record) bool {
+	hasTicket := func(l *queuestate.Queue) bool {
 		r := &fsmpb.GroupRate{}
 		value, _ := v.Get(store.GroupRateKey(l.Rec.Id, g.Hash))
 		return codec.Decode(value, r) == nil && queuestate.WaitsForTurn(queuestate.Line(r.Line).TicketOf(v.id))
@@ -100,7 +100,7 @@ func (v *queueVerifier) waitingGroup(name string, g *jobstate.Group) {
 	if l := v.s.limiterNamed(v.q.Rec.Settings.GetLimitedBy()); l != nil && hasTicket(l) {
 		return
 	}
-	isReleasing := func(l *queuestate.Record) bool { return l.IsLimiter() && l.Rec.GroupRates.GetReviewFrom() != 0 }
+	isReleasing := func(l *queuestate.Queue) bool { return l.IsLimiter() && l.Rec.GroupRates.GetReviewFrom() != 0 }
 	mayRelease := func(id uint64) bool { return isReleasing(v.s.ByID[id]) && hasTicket(v.s.ByID[id]) }
 	if !slices.ContainsFunc(sortedKeys(v.s.ByID), mayRelease) {
 		v.report("%s waits for a limiter, but has no ticket", name)

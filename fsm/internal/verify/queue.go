@@ -16,7 +16,7 @@ import (
 // queueVerifier checks the records of one queue.
 type queueVerifier struct {
 	*verifier
-	q    *queuestate.Record
+	q    *queuestate.Queue
 	id   uint64
 	name string // for problems
 
@@ -41,7 +41,7 @@ func weightOfGroup(hash uint64) uint64 { return hash | 1 }
 
 func (v *verifier) queues() {
 	eachRecord(v, between(store.Queues()), func(key []byte, rec *fsmpb.Queue) {
-		q := &queuestate.Record{Rec: rec, Quota: v.s.Quotas.Of(rec.Name)}
+		q := &queuestate.Queue{Rec: rec, Quota: v.s.Quotas.Of(rec.Name)}
 		one := &queueVerifier{verifier: v, q: q, id: rec.Id, name: "the queue " + rec.Name, work: map[store.DueKind]int64{}}
 		v.storedUnder(one.name, key, store.QueueKey(rec.Name))
 		v.hasID(one.name, rec.Id)

@@ -39,9 +39,9 @@ type State struct {
 	TimersBegin        store.Due      // where the search for timers begins
 	IsCounting         bool           // the bytes of some older jobs are not counted yet
 
-	Queues  map[string]*queuestate.Record
-	ByID    map[uint64]*queuestate.Record
-	Members map[uint64][]*queuestate.Record // by the ID of their limiter
+	Queues  map[string]*queuestate.Queue
+	ByID    map[uint64]*queuestate.Queue
+	Members map[uint64][]*queuestate.Queue // by the ID of their limiter
 	Clients map[uint64]*fsmpb.ClientSession
 
 	Quotas   *queuestate.Quotas
@@ -55,7 +55,7 @@ type State struct {
 }
 
 // limiterNamed returns a limiter, or nil.
-func (s *State) limiterNamed(name string) *queuestate.Record {
+func (s *State) limiterNamed(name string) *queuestate.Queue {
 	if q := s.Queues[name]; q != nil && name != "" && q.IsLimiter() {
 		return q
 	}
@@ -65,7 +65,7 @@ func (s *State) limiterNamed(name string) *queuestate.Record {
 // All reads all records of a view and returns their problems, the harmless ones last. load must
 // read the records as a node does when it starts.
 func All(view *query.View, load func(txn.Scanner) (*State, error)) []Problem {
-	if view.IsEmpty() {
+	if view.StateIsClosed() {
 		return []Problem{{Text: "the state is closed"}}
 	}
 	v := &verifier{view: view, timers: map[store.Due]int64{}, open: map[setInQueue]uint64{}, ids: map[uint64]bool{}}
@@ -74,7 +74,7 @@ func All(view *query.View, load func(txn.Scanner) (*State, error)) []Problem {
 	return append(v.problems, v.harmless...)
 }
 
-// verifier is one run of Verify. It follows each record to those that belong to it. If a table has more records than were
+// verifier is one run of All. It follows each record to those that belong to it. If a table has more records than were
 // reached in this way, the others are leftovers.
 type verifier struct {
 	view *query.View
@@ -135,10 +135,10 @@ func (v *verifier) survive(key []byte) {
 
 func (v *verifier) damaged(key []byte) { v.report("the record under %q is damaged", key) }
 
-// Get implements scanner.
+// Get implements txn.Scanner.
 func (v *verifier) Get(key []byte) ([]byte, bool) { return v.view.Get(key) }
 
-// Scan implements scanner. It continues after a record for which f panics.
+// Scan implements txn.Scanner. It continues after a record for which f panics.
 func (v *verifier) Scan(lower, upper []byte, f func(key, value []byte) bool) {
 	v.view.Scan(lower, upper, func(key, value []byte) (more bool) {
 		defer v.survive(key)
