@@ -6,7 +6,8 @@
 //	limits, errcode, rights, jobid, setting   what the layers above share with it
 //	query                                     all reads
 //	access, audit                             users, API keys and logins; the audit trail
-//	internal/idempotency, internal/schedule   stored results for retries; schedules
+//	internal/idempotency                      stored results for retries
+//	internal/schedule, internal/quota         schedules and customer schedules; quotas and their usage
 //	internal/jobstate, internal/queuestate    the stored form of a job; the rules of a queue's record
 //	internal/published, internal/txn          what the writer shares with readers, and with its parts
 //	internal/verify                           the checks of the whole state
@@ -45,8 +46,8 @@
 //     pushed.go decide about failures, and move.go and on_dead.go about dead jobs. finished.go and
 //     retention.go keep and remove them. See also follow_up.go, output.go, label.go and wait.go.
 //   - Deliveries: order.go, group*.go, rate*.go, pause_job.go, and limiter*.go for limits that queues share.
-//   - Queues: queue*.go, topic*.go, schedule.go and customer_schedule.go. Only room.go and quota*.go decide
-//     whether a queue takes more jobs, and bytes.go counts for them.
+//   - Queues: queue*.go and topic*.go. Only room.go and quota_*.go decide whether a queue takes more jobs,
+//     and bytes.go counts for them. schedule.go and quota.go serve the packages of these names.
 //   - Deduplication: key*.go, and if_exists*.go for a newer job with the same key.
 //   - Steps: step.go saves them. A job then waits (step_wait.go) for a time, a signal (step_signal.go) or
 //     children (step_call*.go, step_child.go, step_link.go). It can be stopped (step_stop.go), rolled back
@@ -90,7 +91,7 @@
 //   - A "generation" is one Pebble directory, which a restored snapshot replaces
 //     (store/generation.go). In access/login.go, it numbers the refresh tokens of a login.
 //   - A "hold" is backpressure on workflows: a queue that is well over its quota delivers no new
-//     jobs, so that those that have begun can finish (quota_hold.go).
+//     jobs, so that those that have begun can finish (internal/quota/hold.go).
 //   - A "kept" job is retained with its result after it has finished (finished.go). The field
 //     Message.Kept means something else: the queue's retention does not expire that message.
 //   - A "key" is a deduplication key in key*.go, an idempotency key in idempotency.go, and an API key
@@ -122,7 +123,7 @@
 //   - A "share" is a quota's bytes divided by the number of its queues. Workers can always send to
 //     a queue that is below its share, which prevents a deadlock (quota_share.go).
 //   - A queue is "stalled" if its step records keep growing far beyond its quota. It then leases
-//     at most one job at a time (quota_hold.go).
+//     at most one job at a time (internal/quota/hold.go).
 //   - A "successor" is a follow-up job with the same queue and deduplication key as its sender.
 //     It continues a long loop, and inherits the unread signals (step_successor.go).
 //   - A "ticket" is a queue's place in the waiting list of a limiter. The queue gets one when the

@@ -58,7 +58,7 @@ func (s *state) lacksBytes(from, to *queue, code string) *fsmpb.Error {
 		return nil
 	}
 	if full := s.lacksShare(from, to); full != nil {
-		return full.overQuota(code, queuestate.ForWorkers)
+		return full.OverQuota(code, queuestate.ForWorkers)
 	}
 	return nil
 }

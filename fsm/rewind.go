@@ -14,6 +14,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
 	"github.com/fastqueue/fastqueue/fsm/internal/queuestate"
+	"github.com/fastqueue/fastqueue/fsm/internal/schedule"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
@@ -176,7 +177,7 @@ func (r *rewind) customerSchedules(q *fsmpb.Queue, next func(*fsmpb.Schedule) in
 		if before := s.NextMs; before != 0 {
 			r.schedule(s, next)
 			r.move(store.PlannedKey(q.Id, before, s.Name), store.PlannedKey(q.Id, s.NextMs, s.Name), queuestate.PlannedValue(s))
-			lowerFirst(q.Schedules, s)
+			schedule.LowerFirst(q.Schedules, s)
 		}
 	})
 }

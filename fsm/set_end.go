@@ -80,7 +80,7 @@ func (s *state) sendSetMessage(t *set) *fsmpb.Error {
 	if q.isFull() {
 		return queueFull(q)
 	}
-	if err := q.overQuota(errcode.QueueFull, queuestate.ForWorkers); err != nil {
+	if err := q.OverQuota(errcode.QueueFull, queuestate.ForWorkers); err != nil {
 		return err
 	}
 	key, m := store.SetMessageKey(t.rec.Id), &fsmpb.NewMessage{}

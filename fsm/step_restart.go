@@ -72,7 +72,7 @@ func (s *state) restartJob(by *access.Caller, q *queue, m *jobstate.Message, r *
 		s.warnOfUnread(s.passOn(q, handover{stored, s.nextNumber, unread, s.setsOf(m)}))
 		return nil
 	}
-	s.jobMayGrow(q)
+	s.quotas.JobMayGrow(&q.Queue)
 	s.endRun(q, m)
 	late := m.Late
 	s.clearTurn(q, m)

@@ -67,7 +67,8 @@ go list -f '{{$p := .ImportPath}}{{range .Imports}}{{$p}} {{.}}{{"\n"}}{{end}}' 
       machine["internal/published"] = "history internal/jobstate internal/queuestate"
       machine["access"] = "internal/codec internal/txn rights"
       machine["audit"] = "internal/codec internal/txn jobid rights"
-      machine["internal/schedule"] = "access internal/codec internal/queuestate internal/txn"
+      machine["internal/quota"] = "access internal/codec internal/jobstate internal/queuestate internal/txn rights"
+      machine["internal/schedule"] = "access internal/codec internal/queuestate internal/quota internal/txn"
       machine["query"] = "access history internal/codec internal/jobstate internal/published internal/queuestate jobid rights"
       machine["internal/verify"] = machine["query"] " audit internal/idempotency internal/txn query setting"
 

@@ -2737,7 +2737,7 @@ func (x *FireSchedule) GetPlanned() string {
 	return ""
 }
 
-// PutCustomerSchedule creates or replaces a schedule of a queue. See fsm/customer_schedule.go.
+// PutCustomerSchedule creates or replaces a schedule of a queue. See fsm/internal/schedule/customer.go.
 type PutCustomerSchedule struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Queue         string                 `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
@@ -9051,7 +9051,7 @@ func (x *AuditRecord) GetChanges() []string {
 	return nil
 }
 
-// Quota limits the queues whose names begin with a prefix. See fsm/quota.go.
+// Quota limits the queues whose names begin with a prefix. See fsm/internal/quota/table.go.
 type Quota struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`

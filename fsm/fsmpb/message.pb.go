@@ -3540,7 +3540,7 @@ type QueueSettings struct {
 	Edition              uint32                 `protobuf:"varint,32,opt,name=edition,proto3" json:"edition,omitempty"`                                                             // 2 in each queue that stores jobs. See fsm/upgrade.go
 	Limiter              uint32                 `protobuf:"varint,33,opt,name=limiter,proto3" json:"limiter,omitempty"`                                                             // 1: it stores nothing, and limits its members. Never changes
 	LimitedBy            string                 `protobuf:"bytes,34,opt,name=limited_by,json=limitedBy,proto3" json:"limited_by,omitempty"`                                         // the name of an existing limiter. Empty: none
-	MaxSchedules         uint32                 `protobuf:"varint,45,opt,name=max_schedules,json=maxSchedules,proto3" json:"max_schedules,omitempty"`                               // see fsm/customer_schedule.go
+	MaxSchedules         uint32                 `protobuf:"varint,45,opt,name=max_schedules,json=maxSchedules,proto3" json:"max_schedules,omitempty"`                               // see fsm/internal/schedule/customer.go
 	Interruptible        uint32                 `protobuf:"varint,35,opt,name=interruptible,proto3" json:"interruptible,omitempty"`                                                 // 1: see fsm/interruption.go
 	unknownFields        protoimpl.UnknownFields
 	sizeCache            protoimpl.SizeCache
@@ -4372,7 +4372,7 @@ func (x *Queue) GetHadOutput() bool {
 	return false
 }
 
-// CustomerSchedules has the counters of the schedules of a queue. See fsm/customer_schedule.go.
+// CustomerSchedules has the counters of the schedules of a queue. See fsm/internal/schedule/customer.go.
 type CustomerSchedules struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Count         uint64                 `protobuf:"varint,1,opt,name=count,proto3" json:"count,omitempty"`

@@ -148,6 +148,9 @@ func (q *Queue) MayHold(from uint64) bool {
 // IsStalled reports whether a queue leases at most one job, because it is far beyond its quota.
 func (q *Queue) IsStalled() bool { return q.Rec.StalledAbove != 0 }
 
+// IsRestricted reports whether a queue is stalled or holds back new jobs.
+func (q *Queue) IsRestricted() bool { return q.IsStalled() || q.Rec.HoldsFrom != 0 }
+
 // IsAtCeiling reports whether a quota, which can be nil, has used up its headroom.
 func (t *Quota) IsAtCeiling() bool {
 	return t.IsAt(ForSteps) && t.Rec.Load().Ceiling != 0 && t.Open.Load() >= t.Rec.Load().Ceiling

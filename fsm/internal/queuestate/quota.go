@@ -105,3 +105,14 @@ func (t *Quota) DropsOutput() bool {
 	most := t.Rec.Load().MaxBytes
 	return most > 0 && 2*t.Open.Load() >= most
 }
+
+// OverQuota returns an error with this code if the quota of a queue has reached a limit.
+func (q *Queue) OverQuota(code string, f FillFactor) *fsmpb.Error {
+	if !q.Quota.IsAt(f) {
+		return nil
+	}
+	rec := q.Quota.Rec.Load()
+	return &fsmpb.Error{
+		Code: code, Queue: q.Rec.Name, Quota: rec.Prefix, Count: uint64(q.Quota.Open.Load()), Limit: uint64(rec.MaxBytes),
+	}
+}

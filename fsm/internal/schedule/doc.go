@@ -1,6 +1,9 @@
 // Package schedule keeps the schedules that send a message at planned times, and applies their commands.
 //
-// Table is a part of the state of package fsm, and follows its rules of determinism. Only Raft's FSM
-// goroutine uses it. Queues lists all that it needs of the writer of jobs (fsm/schedule.go). Customer
-// schedules belong to their queue, and are in fsm/customer_schedule.go.
+// Table has the schedules that are configuration (schedule.go). Customers has those that are data of
+// a queue, which can have a million (customer.go).
+//
+// Both are parts of the state of package fsm, and follow its rules of determinism. Only Raft's FSM
+// goroutine uses them. Queues and CustomerQueues list all that they need of the writer of jobs
+// (fsm/schedule.go).
 package schedule

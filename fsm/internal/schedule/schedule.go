@@ -12,6 +12,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/internal/codec"
 	"github.com/fastqueue/fastqueue/fsm/internal/queuestate"
+	"github.com/fastqueue/fastqueue/fsm/internal/quota"
 	"github.com/fastqueue/fastqueue/fsm/internal/txn"
 	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/fsm/store"
@@ -26,6 +27,7 @@ type Table struct {
 	*txn.Txn
 	accounts *access.Accounts
 	needs    *queuestate.Needs
+	quotas   *quota.Table
 	queues   Queues
 
 	List    []*fsmpb.Schedule // by name, without their messages
@@ -41,15 +43,13 @@ type Queues interface {
 	LacksScheduled(by *access.Caller, queue string) *fsmpb.Error
 	// InvalidScheduled returns an error if the queue would reject the message of a schedule that is not paused.
 	InvalidScheduled(r *fsmpb.Schedule) *fsmpb.Error
-	// RejectsObject returns an error if the quota of a queue has no room for another schedule.
-	RejectsObject(by *access.Caller, queue string) *fsmpb.Error
 	// SendScheduled sends the message of a schedule. The result has an error if it was not sent.
 	SendScheduled(by *access.Caller, r *fsmpb.Schedule, planned string) *fsmpb.Result
 }
 
 // NewTable returns a working copy without any schedule.
-func NewTable(t *txn.Txn, accounts *access.Accounts, needs *queuestate.Needs, queues Queues) *Table {
-	return &Table{Txn: t, accounts: accounts, needs: needs, queues: queues}
+func NewTable(t *txn.Txn, accounts *access.Accounts, needs *queuestate.Needs, quotas *quota.Table, queues Queues) *Table {
+	return &Table{Txn: t, accounts: accounts, needs: needs, quotas: quotas, queues: queues}
 }
 
 // ApplyCreate stores a schedule with its first planned time.
@@ -68,7 +68,7 @@ func (t *Table) ApplyCreate(by access.Caller, c *fsmpb.CreateSchedule) *fsmpb.Re
 	if len(t.List) >= limit {
 		return errcode.RejectedAtLimit(errcode.TooManySchedules, len(t.List), limit)
 	}
-	if err := cmp.Or(t.queues.RejectsObject(&by, r.Queue), t.queues.InvalidScheduled(r)); err != nil {
+	if err := cmp.Or(t.quotas.RejectsObject(&by, r.Queue), t.queues.InvalidScheduled(r)); err != nil {
 		return &fsmpb.Result{Error: err}
 	}
 	r.CreatedMs, r.CreatedBy, r.SelfRegistered = t.Now, by.Name, !t.queues.IsClosed(r.Queue)
@@ -91,7 +91,7 @@ func (t *Table) ApplyUpdate(by access.Caller, c *fsmpb.UpdateSchedule) *fsmpb.Re
 	if err := t.queues.InvalidScheduled(next); err != nil {
 		return &fsmpb.Result{Error: err}
 	}
-	if err := t.queues.RejectsObject(&by, next.Queue); err != nil && t.needs.Quotas.Of(next.Queue) != t.needs.Quotas.Of(r.Queue) {
+	if err := t.quotas.RejectsObject(&by, next.Queue); err != nil && t.quotas.Of(next.Queue) != t.quotas.Of(r.Queue) {
 		return &fsmpb.Result{Error: err}
 	}
 	if r.Paused || r.Cron != next.Cron || r.TimeZone != next.TimeZone {
@@ -129,13 +129,13 @@ func (t *Table) ApplyFire(p *fsmpb.Principal, c *fsmpb.FireSchedule) *fsmpb.Resu
 	if result.Error.GetCode() == errcode.TooManyCopies { // it stays due
 		return &fsmpb.Result{}
 	}
-	t.RecordRun(r, result, r.NextMs, c.NextMs)
+	t.recordRun(r, result, r.NextMs, c.NextMs)
 	t.saveSchedule(r)
 	return result
 }
 
-// RecordRun notes the result of a planned send in a schedule, and gives it its next time.
-func (t *Table) RecordRun(r *fsmpb.Schedule, result *fsmpb.Result, plannedMS, nextMS int64) {
+// recordRun notes the result of a planned send in a schedule, and gives it its next time.
+func (t *Table) recordRun(r *fsmpb.Schedule, result *fsmpb.Result, plannedMS, nextMS int64) {
 	r.LastMs, r.NextMs = plannedMS, nextMS
 	r.Error, r.DuplicateOf = result.Error.GetCode(), t.duplicateOf(result)
 	if r.NextMs == 0 { // the leader does not know the time zone
@@ -184,11 +184,11 @@ func (t *Table) scheduleFor(by *access.Caller, name string) (*fsmpb.Schedule, *f
 
 // Stored returns a copy of a schedule that the caller may change and save, or nil.
 func (t *Table) Stored(name string) *fsmpb.Schedule {
-	return t.StoredUnder(store.ScheduleKey(name))
+	return t.storedUnder(store.ScheduleKey(name))
 }
 
-// StoredUnder returns a copy of the schedule or customer schedule under a key, or nil.
-func (t *Table) StoredUnder(key []byte) *fsmpb.Schedule {
+// storedUnder returns a copy of the schedule or customer schedule under a key, or nil.
+func (t *Table) storedUnder(key []byte) *fsmpb.Schedule {
 	v, ok := t.Batch.Get(key)
 	if !ok {
 		return nil

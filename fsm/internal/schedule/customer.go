@@ -1,16 +1,15 @@
-package fsm
+package schedule
 
 import (
 	"cmp"
-	"math"
 
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fastqueue/fastqueue/fsm/access"
 	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
-	"github.com/fastqueue/fastqueue/fsm/internal/published"
 	"github.com/fastqueue/fastqueue/fsm/internal/queuestate"
+	"github.com/fastqueue/fastqueue/fsm/internal/txn"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
@@ -20,10 +19,42 @@ import (
 //
 // A record is an fsmpb.Schedule whose name is the ID.
 
-// applyPutCustomerSchedule creates or replaces a schedule. With the same cron and zone, it keeps the next time. It always
+// Customers applies the commands of customer schedules. Like Table, it takes the caller as a value.
+type Customers struct {
+	*txn.Txn
+	table  *Table // has the flag for the plan of both kinds of schedules
+	queues CustomerQueues
+
+	FirstMS map[uint64]int64 // queue ID -> when its first customer schedule is due
+}
+
+// CustomerQueues is all that customer schedules need of the queues to which they belong.
+type CustomerQueues interface {
+	// IsPaused reports whether the whole cluster is paused.
+	IsPaused() bool
+	// QueueByID returns a queue, or nil.
+	QueueByID(id uint64) *queuestate.Queue
+	// QueueForSender returns a queue, or an error if it is missing or the caller may not send to it.
+	QueueForSender(by access.Caller, name string) (*queuestate.Queue, *fsmpb.Error)
+	// Touch lets the end of the batch write the record of a queue.
+	Touch(q *queuestate.Queue)
+	// InvalidMessage returns an error if a queue would reject a message.
+	InvalidMessage(q *queuestate.Queue, n *fsmpb.NewMessage) *fsmpb.Error
+	// SendForCustomer sends the message of a customer schedule. The result has an error if it was not sent.
+	SendForCustomer(q *queuestate.Queue, n *fsmpb.NewMessage, planned string) *fsmpb.Result
+	// AddClusterBytes changes the sum of the bytes of all queues.
+	AddClusterBytes(n int64)
+}
+
+// NewCustomers returns a working copy that knows no customer schedule. See NoteFirst.
+func NewCustomers(table *Table, queues CustomerQueues) *Customers {
+	return &Customers{Txn: table.Txn, table: table, queues: queues, FirstMS: map[uint64]int64{}}
+}
+
+// ApplyPut creates or replaces a schedule. With the same cron and zone, it keeps the next time. It always
 // keeps a due one, so that no run is lost because it had to wait for room.
-func (s *state) applyPutCustomerSchedule(by *access.Caller, c *fsmpb.PutCustomerSchedule) *fsmpb.Result {
-	q, err := s.queueFor(by, fsmpb.Verb_SEND, c.Queue)
+func (s *Customers) ApplyPut(by access.Caller, c *fsmpb.PutCustomerSchedule) *fsmpb.Result {
+	q, err := s.queues.QueueForSender(by, c.Queue)
 	if err != nil {
 		return &fsmpb.Result{Error: err}
 	}
@@ -31,12 +62,12 @@ func (s *state) applyPutCustomerSchedule(by *access.Caller, c *fsmpb.PutCustomer
 	if in.GetName() == "" {
 		return errcode.Rejected(errcode.Invalid)
 	}
-	old := s.customerSchedule(q, in.Name)
+	old := s.stored(q, in.Name)
 	r := &fsmpb.Schedule{
 		Name: in.Name, Cron: in.Cron, TimeZone: in.TimeZone, Message: in.Message, NextMs: in.NextMs,
 		LastMs: old.GetLastMs(), Error: old.GetError(), DuplicateOf: old.GetDuplicateOf(),
 	}
-	if err := cmp.Or(q.invalid(r.Message), q.rejectsSchedule(old, r)); err != nil {
+	if err := cmp.Or(s.queues.InvalidMessage(q, r.Message), lacksRoom(q, old, r)); err != nil {
 		return &fsmpb.Result{Error: err}
 	}
 	hasSameTimes := old.GetCron() == r.Cron && old.GetTimeZone() == r.TimeZone
@@ -45,16 +76,16 @@ func (s *state) applyPutCustomerSchedule(by *access.Caller, c *fsmpb.PutCustomer
 	} else if r.NextMs <= s.Now { // this time may have been sent, even by a schedule that is deleted now
 		return &fsmpb.Result{Error: &fsmpb.Error{Code: errcode.ScheduleChanged, Count: uint64(s.Now)}}
 	}
-	s.replaceCustomerSchedule(q, old, r)
-	s.findFirstSchedule(q)
+	s.replace(q, old, r)
+	s.findFirst(q)
 	// Results stay in memory for retries, so this one has only what the node does not know.
 	times := &fsmpb.Schedule{NextMs: r.NextMs, LastMs: r.LastMs, Error: r.Error, DuplicateOf: r.DuplicateOf}
 	return &fsmpb.Result{Value: &fsmpb.Result_Schedule{Schedule: times}}
 }
 
-// rejectsSchedule returns an error if a queue or its quota has no room to replace old, which can be nil, with r. Schedules
+// lacksRoom returns an error if a queue or its quota has no room to replace old, which can be nil, with r. Schedules
 // get half of a quota, so that their jobs have the other half.
-func (q *queue) rejectsSchedule(old, r *fsmpb.Schedule) *fsmpb.Error {
+func lacksRoom(q *queuestate.Queue, old, r *fsmpb.Schedule) *fsmpb.Error {
 	count, limit := q.Rec.Schedules.GetCount(), uint64(q.Rec.Settings.GetMaxSchedules())
 	if old == nil && count >= limit {
 		return &fsmpb.Error{Code: errcode.MaxSchedules, Count: count, Limit: limit, Queue: q.Rec.Name}
@@ -70,50 +101,51 @@ func (q *queue) rejectsSchedule(old, r *fsmpb.Schedule) *fsmpb.Error {
 	if rec.Full {
 		return &fsmpb.Error{Code: errcode.QueueFull, Queue: q.Rec.Name, Quota: rec.Prefix}
 	}
-	return q.overQuota(errcode.QueueFull, queuestate.ForSends)
+	return q.OverQuota(errcode.QueueFull, queuestate.ForSends)
 }
 
-func (s *state) applyDeleteCustomerSchedules(by *access.Caller, c *fsmpb.DeleteCustomerSchedules) *fsmpb.Result {
-	q, err := s.queueFor(by, fsmpb.Verb_SEND, c.Queue)
+// ApplyDelete deletes the schedules with these IDs, or those of them that belong to a group.
+func (s *Customers) ApplyDelete(by access.Caller, c *fsmpb.DeleteCustomerSchedules) *fsmpb.Result {
+	q, err := s.queues.QueueForSender(by, c.Queue)
 	if err != nil {
 		return &fsmpb.Result{Error: err}
 	}
 	var deleted uint64
 	for _, id := range c.Ids {
-		if r := s.customerSchedule(q, id); r != nil && queuestate.IsOfGroup(r, c.Group) {
-			s.replaceCustomerSchedule(q, r, nil)
+		if r := s.stored(q, id); r != nil && queuestate.IsOfGroup(r, c.Group) {
+			s.replace(q, r, nil)
 			deleted++
 		}
 	}
-	s.findFirstSchedule(q)
+	s.findFirst(q)
 	return &fsmpb.Result{Value: &fsmpb.Result_DeletedSchedules{DeletedSchedules: deleted}}
 }
 
-// deleteCustomerSchedules deletes all schedules of a queue that is deleted.
-func (s *state) deleteCustomerSchedules(q *queue) {
+// DeleteAll deletes all schedules of a queue that is deleted.
+func (s *Customers) DeleteAll(q *queuestate.Queue) {
 	if q.Rec.Schedules == nil {
 		return
 	}
 	s.Batch.DeleteRange(store.CustomerSchedules(q.Rec.Id))
 	s.Batch.DeleteRange(store.Planned(q.Rec.Id))
-	s.countScheduleBytes(q, -q.Rec.Schedules.Bytes)
+	s.countBytes(q, -q.Rec.Schedules.Bytes)
 	q.Rec.Schedules = nil
-	s.noteFirstSchedule(q)
+	s.NoteFirst(q)
 }
 
-// customerSchedule returns a copy of a schedule, or nil.
-func (s *state) customerSchedule(q *queue, id string) *fsmpb.Schedule {
-	return s.schedules.StoredUnder(store.CustomerScheduleKey(q.Rec.Id, id))
+// stored returns a copy of a schedule, or nil.
+func (s *Customers) stored(q *queuestate.Queue, id string) *fsmpb.Schedule {
+	return s.table.storedUnder(store.CustomerScheduleKey(q.Rec.Id, id))
 }
 
-// replaceCustomerSchedule stores r in place of old. One of them can be nil. Call findFirstSchedule after the last change.
-func (s *state) replaceCustomerSchedule(q *queue, old, r *fsmpb.Schedule) {
-	s.touch(q)
+// replace stores r in place of old. One of them can be nil. Call findFirst after the last change.
+func (s *Customers) replace(q *queuestate.Queue, old, r *fsmpb.Schedule) {
+	s.queues.Touch(q)
 	if q.Rec.Schedules == nil {
 		q.Rec.Schedules = &fsmpb.CustomerSchedules{}
 	}
 	all := q.Rec.Schedules
-	s.countScheduleBytes(q, queuestate.BytesOfSchedule(r)-queuestate.BytesOfSchedule(old))
+	s.countBytes(q, queuestate.BytesOfSchedule(r)-queuestate.BytesOfSchedule(old))
 	if old == nil {
 		all.Count++
 	} else if old.NextMs != 0 {
@@ -129,29 +161,27 @@ func (s *state) replaceCustomerSchedule(q *queue, old, r *fsmpb.Schedule) {
 		return
 	}
 	s.Batch.Set(store.PlannedKey(q.Rec.Id, r.NextMs, r.Name), queuestate.PlannedValue(r))
-	lowerFirst(all, r)
+	LowerFirst(all, r)
 }
 
-// lowerFirst names r as the first schedule of a queue if it comes before the one that is named.
-func lowerFirst(all *fsmpb.CustomerSchedules, r *fsmpb.Schedule) {
+// LowerFirst names r as the first schedule of a queue if it comes before the one that is named.
+func LowerFirst(all *fsmpb.CustomerSchedules, r *fsmpb.Schedule) {
 	if all.FirstMs == 0 || r.NextMs < all.FirstMs || r.NextMs == all.FirstMs && r.Name < all.FirstId {
 		all.FirstMs, all.FirstId = r.NextMs, r.Name
 	}
 }
 
-func (s *state) countScheduleBytes(q *queue, n int64) {
+func (s *Customers) countBytes(q *queuestate.Queue, n int64) {
 	q.Rec.Schedules.Bytes += n
-	s.allBytes += n
+	s.queues.AddClusterBytes(n)
 	if t := q.Quota; t != nil && n != 0 {
-		t.Open.Add(n)
-		t.ScheduleBytes += n
-		s.quotas.Change(t)
+		s.table.quotas.AddScheduleBytes(t, n)
 	}
 }
 
-// findFirstSchedule lets the record of a queue name its first schedule again, if that one was deleted or has a later time.
-func (s *state) findFirstSchedule(q *queue) {
-	defer s.noteFirstSchedule(q)
+// findFirst lets the record of a queue name its first schedule again, if that one was deleted or has a later time.
+func (s *Customers) findFirst(q *queuestate.Queue) {
+	defer s.NoteFirst(q)
 	all := q.Rec.Schedules
 	if all.GetCount() == 0 {
 		q.Rec.Schedules = nil
@@ -169,15 +199,15 @@ func (s *state) findFirstSchedule(q *queue) {
 	})
 }
 
-// noteFirstSchedule lets the leader know when the first schedule of a queue is due.
-func (s *state) noteFirstSchedule(q *queue) {
+// NoteFirst lets the leader know when the first schedule of a queue is due. A start calls it for each queue.
+func (s *Customers) NoteFirst(q *queuestate.Queue) {
 	first := q.Rec.Schedules.GetFirstMs()
-	if s.firstSchedules[q.Rec.Id] == first {
+	if s.FirstMS[q.Rec.Id] == first {
 		return
 	}
-	s.firstSchedules[q.Rec.Id], s.schedules.Changed = first, true
+	s.FirstMS[q.Rec.Id], s.table.Changed = first, true
 	if first == 0 {
-		delete(s.firstSchedules, q.Rec.Id)
+		delete(s.FirstMS, q.Rec.Id)
 	}
 }
 
@@ -188,23 +218,24 @@ func (s *state) noteFirstSchedule(q *queue) {
 // A schedule without room stays due. It is then among the earliest of its queue, so every customer gets a turn, even if the
 // workers are slower than the schedules.
 
-func (s *state) applyFireCustomerSchedules(c *fsmpb.FireCustomerSchedules) *fsmpb.Result {
+// ApplyFire sends the messages of due schedules, and stores their next times.
+func (s *Customers) ApplyFire(c *fsmpb.FireCustomerSchedules) *fsmpb.Result {
 	for i, f := range c.Firings {
-		q := s.byID[f.GetQueue()]
-		if q == nil || s.IsPaused() {
+		q := s.queues.QueueByID(f.GetQueue())
+		if q == nil || s.queues.IsPaused() {
 			continue
 		}
 		s.fire(q, f)
 		if isLastOfQueue := i+1 == len(c.Firings) || c.Firings[i+1].GetQueue() != f.Queue; isLastOfQueue {
-			s.findFirstSchedule(q)
+			s.findFirst(q)
 		}
 	}
 	return &fsmpb.Result{}
 }
 
 // fire sends the messages of a firing until the queue has no room. Any other error skips that run.
-func (s *state) fire(q *queue, f *fsmpb.Firing) {
-	// applyPutCustomerSchedule relies on the rule that no run is sent before its time.
+func (s *Customers) fire(q *queuestate.Queue, f *fsmpb.Firing) {
+	// ApplyPut relies on the rule that no run is sent before its time.
 	if f.DueMs <= 0 || f.PlannedMs < f.DueMs || f.PlannedMs > s.Now || f.NextMs != 0 && f.NextMs <= f.PlannedMs {
 		return
 	}
@@ -212,25 +243,12 @@ func (s *state) fire(q *queue, f *fsmpb.Firing) {
 		if queuestate.ProducersRoom(q.FreePlaces(), q.Quota) == 0 {
 			return
 		}
-		old := s.customerSchedule(q, id)
+		old := s.stored(q, id)
 		if old.GetNextMs() != f.DueMs || old.Cron != f.Cron || old.TimeZone != f.TimeZone {
 			continue
 		}
 		r := proto.CloneOf(old)
-		s.schedules.RecordRun(r, s.sendPlanned(&access.Caller{IsSchedule: true}, q, r.Message, f.Planned), f.PlannedMs, f.NextMs)
-		s.replaceCustomerSchedule(q, old, r)
+		s.table.recordRun(r, s.queues.SendForCustomer(q, r.Message, f.Planned), f.PlannedMs, f.NextMs)
+		s.replace(q, old, r)
 	}
-}
-
-// plannedQueues returns the queues whose schedules can fire, in any order, and the earliest of their times.
-func (s *state) plannedQueues() (queues []published.PlannedQueue, firstMS int64) {
-	firstMS = math.MaxInt64
-	if s.IsPaused() {
-		return nil, firstMS
-	}
-	for id, ms := range s.firstSchedules {
-		q := s.byID[id]
-		queues, firstMS = append(queues, published.PlannedQueue{Name: q.Rec.Name, FirstMS: ms, Queue: q.published}), min(firstMS, ms)
-	}
-	return queues, firstMS
 }
