@@ -41,12 +41,12 @@
 // # Files
 //
 //   - Commands: apply.go has a line for each, and caller.go checks the rights on a queue. budget.go limits
-//     the work of a log entry, time.go handles timers, and only timer.go sets and removes them.
+//     the work of a log entry, time.go handles timers, and timer.go sets and removes them.
 //   - Messages: message*.go has their commands, and position.go their keys in the store. attempt.go and
 //     pushed.go decide about failures, and move.go and on_dead.go about dead jobs. finished.go and
 //     retention.go keep and remove them. See also follow_up.go, output.go, label.go and wait.go.
 //   - Deliveries: order.go, group*.go, rate*.go, pause_job.go, and limiter*.go for limits that queues share.
-//   - Queues: queue*.go and topic*.go. Only room.go and quota_*.go decide whether a queue takes more jobs,
+//   - Queues: queue*.go and topic*.go. room.go and quota_*.go have the rules for taking more jobs,
 //     and bytes.go counts for them. schedule.go and quota.go serve the packages of these names.
 //   - Deduplication: key*.go, and if_exists*.go for a newer job with the same key.
 //   - Steps: step.go saves them. A job then waits (step_wait.go) for a time, a signal (step_signal.go) or
@@ -66,9 +66,10 @@
 //
 // # Ownership
 //
-// Only Raft's FSM goroutine calls Apply, ApplyBatch, Snapshot and Restore, and only it uses the type
+// Only Raft's FSM goroutine calls Apply, ApplyBatch, Snapshot and Restore, and only it uses the live
 // state. Other goroutines use the query.Reader that FSM embeds. It reads the store, and the few values
-// that ApplyBatch publishes after a commit.
+// that ApplyBatch publishes after a commit. Verify and Check load a state of their own, and Rehearse
+// needs a state machine that Raft does not use.
 //
 // # Glossary
 //

@@ -116,7 +116,7 @@ func (c *Configuration) completePaths(flags *pflag.FlagSet) (err error) {
 
 // strayText matches what a shell would remove or replace in a line such as DIR="/data" # comment. Docker's
 // --env-file keeps all of it, and systemd keeps the comment.
-var strayText = regexp.MustCompile(`^["'#$\s]|\$[\w{(]|\s#|\s$`)
+var strayText = regexp.MustCompile(`^["'#\s]|\$[\w{(]|\s#|\s$`)
 
 // checkPathOfVariable refuses a path with stray text, unless a file has exactly that name. A node
 // would otherwise begin a new, empty cluster beside its data.
