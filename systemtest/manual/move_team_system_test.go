@@ -27,7 +27,7 @@ func TestSystemMoveATeamGuide(t *testing.T) {
 	for _, team := range []string{"ads", "billing"} {
 		p.Bash(strings.ReplaceAll(`fastqueue queue create TEAM.events --topic
 fastqueue queue create TEAM.mails --topics TEAM.events
-fastqueue queue create TEAM.orders --workflow --keep-finished 1h
+fastqueue queue create TEAM.orders --keep-finished 1h
 fastqueue schedule create TEAM.report --queue TEAM.mails --cron "0 0 29 2 *" --body report
 fastqueue queue create TEAM.held && fastqueue queue pause TEAM.held
 fastqueue send TEAM.mails later --delay 1h`, "TEAM", team))
