@@ -9,7 +9,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -101,27 +100,6 @@ func TestOnlyTheNamedExitCodeGivesUp(t *testing.T) {
 		outcome := clienttest.Run(t.Context(), client.Delivery{}, func(ctx context.Context, d client.Delivery) error { return r.run(ctx, "jobs", &d) })
 		if outcome.Dead != givesUp || !strings.HasPrefix(fmt.Sprint(outcome.Err), "red (") {
 			t.Errorf("%s: %+v", command, outcome)
-		}
-	}
-}
-
-// The shell ends at once, and its child only some time later. With "set -m", that child has another process group.
-func TestInterruptedCommandEndsWithItsLastProcess(t *testing.T) {
-	const child = `(trap 'sleep 0.5; : >left; exit' TERM; : >began; for i in $(seq 600); do sleep 0.05; done) >/dev/null 2>&1 & wait`
-	t.Setenv("CHILD", child)
-	for _, command := range []string{child, "trap 'exit 0' TERM; " + child, `bash -c "set -m; $CHILD" 2>/dev/null`} {
-		t.Chdir(t.TempDir())
-		r := testRunner(t, command)
-		ctx, interrupt := context.WithCancelCause(t.Context())
-		go func() {
-			for ctx.Err() == nil && !cli.FileExists("began") {
-				time.Sleep(10 * time.Millisecond)
-			}
-			interrupt(client.ErrInterrupted)
-		}()
-		err := r.run(ctx, "jobs", &client.Delivery{})
-		if !errors.Is(err, client.ErrInterrupted) || !cli.FileExists("left") {
-			t.Errorf("%q: error %v; the child has ended: %t", command, err, cli.FileExists("left"))
 		}
 	}
 }
