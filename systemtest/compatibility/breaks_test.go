@@ -32,6 +32,11 @@ var intendedBreaks = []intendedBreak{
 		changelog: "The chart requests as much memory",
 		findings: map[string][]string{
 			"TestSystemQuickHelmValues": {"default .resources.requests.memory"},
+			"TestSystemKubernetesReleasedValues": {
+				"StatefulSet fastqueue .template.spec.containers[fastqueue].resources.requests.memory = 512Mi",
+				"Pod fastqueue-check .containers[restore].resources.requests.memory = 512Mi",
+				"Pod fastqueue-restore .containers[restore].resources.requests.memory = 512Mi",
+			},
 		},
 	},
 	{changelog: "The image keeps the logins"},
