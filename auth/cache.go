@@ -20,7 +20,7 @@ const (
 // It is emptied when the signing keys change. mu guards all fields.
 type tokenCache struct {
 	mu     sync.Mutex
-	keys   []Key                          // that signed the tokens
+	keys   []Key                          // the signing keys of the cached tokens
 	recent *simplelru.LRU[string, Claims] // by the token's text
 }
 
