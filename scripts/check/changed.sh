@@ -19,9 +19,9 @@ steps_of_path() {
     sdk/java/*Test.java) echo java java_heap java_slow ;;
     sdk/java/spring-boot-starter/*) echo java java_heap java_slow spring documents manual libraries:java compatibility:java ;;
     sdk/java/*) echo java java_heap java_slow spring manual "$(library_steps java)" ;;
-    client/*_test.go) echo test race ;;
-    client/app/* | client/clienttest/*) echo test race relay libraries:go "$(library_steps go)" ;;
-    client/*) echo test race machines libraries:go "$(library_steps go)" ;;
+    client/*_test.go) echo test race_slow ;;
+    client/app/* | client/clienttest/*) echo test race_slow relay libraries:go "$(library_steps go)" ;;
+    client/*) echo test race_slow machines libraries:go "$(library_steps go)" ;;
     sdk/go/*) echo test libraries:go compatibility:go ;;
 
     systemtest/bench/testdata/* | systemtest/soak/testdata/*) echo python typescript ;;
@@ -47,7 +47,7 @@ steps_of_path() {
     systemtest/site/* | scripts/site/*) echo site ;;
     scripts/copy_manual.sh | scripts/release_site.sh) echo site release ;;
 
-    httpd/console/*) echo test race console ;;
+    httpd/console/*) echo test console race_slow ;;
     httpd/sqs/*) echo test race race_slow sdk ;;
     fsm/*_system_test.go) echo system_slow ;;
     fsm/memory/* | fsm/store/*) echo quick model containers ;;

@@ -47,34 +47,34 @@ race() {
   GOGC=$test_gogc scripts/go.sh test -race -tags long -vet=off -parallel "$(nproc)" -timeout 30m "$@"
 }
 
-# The quick step has the packages whose goroutines share the most state, and these tests of whole clusters. The slowest starts first.
-quick_race_packages=(./httpd/... ./client/... ./auth/... ./cluster/replica ./cluster/transport)
-quick_race_tests='^Test(LongPolls|SendsSucceedDuringTransfer|SendContinuesWithNextLeader|RemovingMembers|BackupsIncludeConfirmedWrites|InterruptedSnapshotIsSentAgain)$'
-
-# These tests of those packages try very many inputs, but one at a time.
-slow_race_tests='^(TestPermissions|Fuzz.*)$'
-
-step_race() {
-  race -skip "$slow_race_tests" "${quick_race_packages[@]}"
-  race -run "$quick_race_tests" ./cluster
+# Reads the names of files, and prints a pattern for the tests of those that start a goroutine.
+concurrent_tests() {
+  xargs grep -lE '^\s*go |\.Go\(' | xargs sed -n 's/^func \(Test\w*\)(t .*/^\1$/p' | paste -sd '|'
 }
 
-# The state machine has one writer, so only those tests of fsm can show a race whose file starts a goroutine.
-concurrent_fsm_tests() {
-  grep -lE '^\s*go |\.Go\(' fsm/*_test.go | xargs sed -n 's/^func \(Test\w*\)(.*/\1/p' | paste -sd '|'
+# The quick step has the packages whose goroutines share the most state, and these tests of whole clusters.
+quick_race_packages=(./auth ./cluster/replica ./cluster/transport)
+quick_race_tests='^Test(LongPolls|SendsSucceedDuringTransfer|SendContinuesWithNextLeader|RemovingMembers|BackupsIncludeConfirmedWrites|InterruptedSnapshotIsSentAgain)$'
+
+# It also has the concurrent tests of the API and the Go library that need no build tag.
+step_race() {
+  local tests
+  tests=$(find httpd client -maxdepth 1 -name '*_test.go' -exec grep -L '^//go:build' {} + | concurrent_tests)
+  race -run "$tests|$quick_race_tests" ./httpd ./client ./cluster
+  race "${quick_race_packages[@]}"
 }
 
 # These tests of the store write much data from one goroutine. Smaller ones run the same background work.
 bulk_store_tests='^Test(SizeStaysLevelThroughTurnovers|BatchBehavesLikeMap)$'
 
-# Runs the race detector for what the step "race" leaves out.
+# Runs the race detector for all tests of the API, the Go library, replication and the store.
+# The state machine has one writer, so only its concurrent tests can show a race.
 step_race_slow() {
   local packages tests
-  mapfile -t packages < <(comm -23 <(go list ./cluster/... ./fsm/... | sort) <(go list ./fsm "${quick_race_packages[@]}" | sort))
-  race -skip "$quick_race_tests|$bulk_store_tests" "${packages[@]}"
-  race -run "$slow_race_tests" "${quick_race_packages[@]}"
-  tests=$(concurrent_fsm_tests)
-  race -run "^($tests)\$" ./fsm
+  mapfile -t packages < <(go list ./{httpd,client,auth,cluster,fsm}/... | grep -v '/fsm$')
+  race -skip "$bulk_store_tests" "${packages[@]}"
+  tests=$(printf '%s\n' fsm/*_test.go | concurrent_tests)
+  race -run "$tests" ./fsm
 }
 
 # The torture test must find these three bugs. "go run ./systemtest/torture seeded-bugs" tries all of them.
