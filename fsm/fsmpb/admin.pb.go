@@ -6392,8 +6392,9 @@ func (x *AuditList) GetMore() bool {
 type PeekResult struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Messages []*PeekedMessage       `protobuf:"bytes,1,rep,name=messages,proto3" json:"messages,omitempty"`
-	Next     *PeekPosition          `protobuf:"bytes,2,opt,name=next,proto3" json:"next,omitempty"` // absent: there are no more messages
-	Why      *WaitReason            `protobuf:"bytes,3,opt,name=why,proto3" json:"why,omitempty"`   // absent: the message is neither ready nor delayed
+	Next     *PeekPosition          `protobuf:"bytes,2,opt,name=next,proto3" json:"next,omitempty"`                    // absent: there are no more messages
+	Why      *WaitReason            `protobuf:"bytes,3,opt,name=why,proto3" json:"why,omitempty"`                      // absent: the message is neither ready nor delayed
+	ReadMs   int64                  `protobuf:"varint,4,opt,name=read_ms,json=readMs,proto3" json:"read_ms,omitempty"` // with a filter: the time of the state that was read
 	// With PeekMessages.output_after. The only message then has just its number, state, queue and keep_s.
 	Output        []*OutputChunk `protobuf:"bytes,10,rep,name=output,proto3" json:"output,omitempty"`
 	OutputEnded   bool           `protobuf:"varint,11,opt,name=output_ended,json=outputEnded,proto3" json:"output_ended,omitempty"` // the job has ended, and nothing follows these chunks
@@ -6450,6 +6451,13 @@ func (x *PeekResult) GetWhy() *WaitReason {
 		return x.Why
 	}
 	return nil
+}
+
+func (x *PeekResult) GetReadMs() int64 {
+	if x != nil {
+		return x.ReadMs
+	}
+	return 0
 }
 
 func (x *PeekResult) GetOutput() []*OutputChunk {
@@ -9450,7 +9458,7 @@ var File_fsm_fsmpb_admin_proto protoreflect.FileDescriptor
 
 const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\n" +
-	"\x15fsm/fsmpb/admin.proto\x12\x13fastqueue.fsm.admin\x1a\x17fsm/fsmpb/message.proto\x1a\x14fsm/fsmpb/step.proto\x1a\x13fsm/fsmpb/set.proto\"U\n" +
+	"\x15fsm/fsmpb/admin.proto\x12\x13fastqueue.fsm.admin\x1a\x15fsm/fsmpb/level.proto\x1a\x17fsm/fsmpb/message.proto\x1a\x14fsm/fsmpb/step.proto\x1a\x13fsm/fsmpb/set.proto\"U\n" +
 	"\x0fRegisterSession\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\rR\x05index\x12\x14\n" +
@@ -9976,12 +9984,13 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x0fself_registered\x18\x0e \x01(\bR\x0eselfRegistered\"[\n" +
 	"\tAuditList\x12:\n" +
 	"\arecords\x18\x01 \x03(\v2 .fastqueue.fsm.admin.AuditRecordR\arecords\x12\x12\n" +
-	"\x04more\x18\x02 \x01(\bR\x04more\"\x8d\x02\n" +
+	"\x04more\x18\x02 \x01(\bR\x04more\"\xac\x02\n" +
 	"\n" +
 	"PeekResult\x12>\n" +
 	"\bmessages\x18\x01 \x03(\v2\".fastqueue.fsm.admin.PeekedMessageR\bmessages\x125\n" +
 	"\x04next\x18\x02 \x01(\v2!.fastqueue.fsm.admin.PeekPositionR\x04next\x121\n" +
-	"\x03why\x18\x03 \x01(\v2\x1f.fastqueue.fsm.admin.WaitReasonR\x03why\x122\n" +
+	"\x03why\x18\x03 \x01(\v2\x1f.fastqueue.fsm.admin.WaitReasonR\x03why\x12\x1d\n" +
+	"\aread_ms\x18\x04 \x01(\x03B\x04\x88\xb5\x18\bR\x06readMs\x122\n" +
 	"\x06output\x18\n" +
 	" \x03(\v2\x1a.fastqueue.fsm.OutputChunkR\x06output\x12!\n" +
 	"\foutput_ended\x18\v \x01(\bR\voutputEnded\"\xc1\x02\n" +
@@ -10623,6 +10632,7 @@ func file_fsm_fsmpb_admin_proto_init() {
 	if File_fsm_fsmpb_admin_proto != nil {
 		return
 	}
+	file_fsm_fsmpb_level_proto_init()
 	file_fsm_fsmpb_message_proto_init()
 	file_fsm_fsmpb_step_proto_init()
 	file_fsm_fsmpb_set_proto_init()

@@ -48,7 +48,7 @@ func (v *View) Peek(by *access.Caller, c *fsmpb.PeekMessages) *fsmpb.QueryResult
 	if err != nil {
 		return &fsmpb.QueryResult{Error: err}
 	}
-	p := &page{v: v, queue: q, query: c, set: v.setOfFilter(c.Filter), result: &fsmpb.PeekResult{}, last: c.After}
+	p := &page{v: v, queue: q, query: c, set: v.setOfFilter(c.Filter), result: &fsmpb.PeekResult{ReadMs: v.now()}, last: c.After}
 	p.traces = tracesOf(c.Filter)
 	p.fill()
 	return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_Peek{Peek: p.result}}

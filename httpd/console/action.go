@@ -146,9 +146,14 @@ func (p *page) Do(kind, queue string, pairs ...string) template.HTMLAttr {
 	return template.HTMLAttr(markup(`form="act" name="do" value="%s" `, value)) + p.Needs(actionKinds[kind].right, queue)
 }
 
-// DoAll is Do for all messages that match some conditions.
-func (p *page) DoAll(kind, queue string, conditions []string) template.HTMLAttr {
-	return p.Do(kind, queue, append(each("q", conditions), "all", "yes")...)
+// DoAll is Do for all jobs of this page's list that match some conditions. More names and values
+// can follow, such as "all" with the number of jobs that the page shows.
+func (p *page) DoAll(kind, queue string, conditions []string, pairs ...string) template.HTMLAttr {
+	pairs = slices.Concat(each("q", conditions), pairs, []string{"all", "yes"})
+	for _, moment := range p.Listed() {
+		pairs = append(pairs, moment.Name, moment.Value)
+	}
+	return p.Do(kind, queue, pairs...)
 }
 
 // Needs returns the attributes that disable a button if the user lacks a right or the cluster has no leader.

@@ -21,6 +21,7 @@ type cause struct {
 	Queue     *queue
 	Messages  []*message // from newest to oldest
 	Condition string     // selects them; empty: no filter can
+	isSample  bool       // the page has not read all dead letters
 }
 
 // sumUp groups dead letters by error, group or queue. The largest cause comes first.
@@ -80,8 +81,11 @@ func (c *cause) Conditions() []string {
 
 // Do returns the attributes of a button that acts on these messages, and on no other cause.
 func (c *cause) Do(kind string) template.HTMLAttr {
-	pairs := append(each("q", c.Conditions()), "all", "yes", "cause", c.Condition)
-	return c.Queue.page.Do(kind, c.Queue.Name, pairs...)
+	pairs := []string{"cause", c.Condition}
+	if !c.isSample {
+		pairs = append(pairs, "all", fmt.Sprint(len(c.Messages)))
+	}
+	return c.Queue.page.DoAll(kind, c.Queue.Name, c.Conditions(), pairs...)
 }
 
 // Link returns the address of the list of these messages.
@@ -167,6 +171,9 @@ func deadLetters(p *page) (any, error) {
 		by = "error"
 	}
 	causes := sumUp(all, by)
+	for _, c := range causes {
+		c.isSample = isSample
+	}
 	data := map[string]any{"Table": paged(p, "from", causes), "By": by, "IsSample": isSample, "Readable": len(p.queuesWithDead("")) > 0}
 	if len(causes) == 0 {
 		return data, nil

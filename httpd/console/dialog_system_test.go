@@ -47,6 +47,33 @@ var dialogJourneys = []struct {
 		left := w.lease(w.orders, 4, "shop-1")
 		w.check(len(left) == 1 && left[0].MessageID == w.id, left)
 	}},
+	{"all means the list that was shown", func(w *operators) {
+		w.send(w.orders, 3, client.Message{Body: "order"})
+		repaired := w.kill(w.orders, 3, "down")
+		w.open(w.list())
+		w.click(selectAll, "Select all 3")
+		_, err := w.api.Return(w.Context(), w.orders, client.ByID(repaired), client.ReturnOptions{})
+		w.must(err)
+		w.lease(w.orders, 1, "shop-1")
+		w.order(0)
+		w.click("Delete 3")
+		w.sees("Delete 2 messages", "1 job of your list has changed")
+		w.confirm()
+		w.sees("2 are deleted. Finished")
+		w.has(w.orders, 1, 0)
+		w.check(w.details(w.orders).Leased == 1, "the running job is deleted")
+	}},
+	{"all finished jobs are those that were shown", func(w *operators) {
+		w.done()
+		w.open(w.list() + "&q=finished")
+		w.click("Live")
+		w.done()
+		w.click("Delete jobs", "Delete 1 message")
+		w.open("/queue/message?name=" + w.orders + "&id=" + w.id)
+		w.sees("Done after 1 attempt")
+		w.open(w.list())
+		w.sees("1 is deleted. Finished", "1 finished job is kept")
+	}},
 	{"a cause is not its longer namesakes", func(w *operators) {
 		for reason, n := range map[string]int{"timeout": 3, "timeout_db: pool exhausted": 2, "timeout while charging": 1} {
 			w.send(w.orders, n, client.Message{Body: "order"})

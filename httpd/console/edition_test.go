@@ -47,7 +47,7 @@ func TestStopOfASelectionSkipsWhatIsTooLate(t *testing.T) {
 }
 
 func TestStopOfAFilter(t *testing.T) {
-	const form = "stop&all=yes&q=dead&late=stop"
+	const form = "stop&all=yes&q=dead&late=stop&count=120&opened=1"
 	a, sent := confirmInQueue(t, form)
 	if wantTexts(t, a.Problem, "Type 120"); sent != "" {
 		t.Errorf("without the confirmation, it sends %s", sent)

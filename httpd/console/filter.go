@@ -124,8 +124,7 @@ type filter struct {
 	flags []string
 	queue string // empty: any
 
-	deletes bool  // the messages that match will be deleted or stopped
-	vague   error // why the filter may only show messages
+	vague error // why the filter may only show messages
 }
 
 // filterOf reads conditions. A later one replaces an earlier one with the same subject.
@@ -277,9 +276,6 @@ func (q *queue) matching(f *filter, limit int) (n uint64, exact bool, err error)
 		return q.Finished, true, nil
 	case len(f.json) > 1, isFinished(f.query.GetState()):
 		found, next, err := q.peek(f.query, nil, limit)
-		found = slices.DeleteFunc(found, func(m *message) bool {
-			return f.deletes && !query.FailuresMatch(m.Failures, f.query.Error, true)
-		})
 		return uint64(len(found)), next == nil, err
 	case f.query.State == nil:
 		return q.Length(), true, nil

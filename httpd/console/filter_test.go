@@ -35,7 +35,7 @@ func TestBulkActionsSpareJobsThatChangeTheirState(t *testing.T) {
 }
 
 func TestDialogNamesTheConditionsThatApply(t *testing.T) {
-	a, sent := confirmInQueue(t, "delete&all=yes&count=2&q=acme&q=a=1&q=a=2&q=dead&q=news")
+	a, sent := confirmInQueue(t, "delete&all=yes&count=2&opened=1&q=acme&q=a=1&q=a=2&q=dead&q=news")
 	wantTexts(t, a.Text, "Only those with the attribute a=2, the state dead, the text acme and the text news.")
 	wantTexts(t, sent, `"MoreTexts":["news"]`, `"Text":"acme"`, "--text acme", "--text news")
 }

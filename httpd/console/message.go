@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"encoding/base64"
 	"encoding/json/jsontext"
 	"encoding/json/v2"
@@ -35,6 +36,7 @@ type message struct {
 func (q *queue) readMessages(query *fsmpb.PeekMessages) (all []*message, next *fsmpb.PeekPosition, err error) {
 	query.Queue = q.Name
 	found, err := q.page.read(&fsmpb.Query{Op: &fsmpb.Query_PeekMessages{PeekMessages: query}})
+	q.page.listedMS = cmp.Or(q.page.listedMS, found.GetPeek().GetReadMs())
 	for _, peeked := range found.GetPeek().GetMessages() {
 		m := &message{PeekedMessage: peeked, Queue: q}
 		if err := m.Content.UnmarshalVT(peeked.Message.GetContent()); err != nil {
@@ -201,6 +203,14 @@ type messagesPage struct {
 	Exact    bool
 	Selected *message
 	Problem  string // why there is no list
+}
+
+// All returns the number of matching jobs, or "all" if the page has not counted them to the end.
+func (d *messagesPage) All() string {
+	if d.Exact {
+		return number(d.Matching)
+	}
+	return "all"
 }
 
 func messageList(p *page) (data any, err error) {

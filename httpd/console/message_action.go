@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/fsm/errcode"
-	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/limits"
+	"github.com/fastqueue/fastqueue/fsm/query"
 )
 
 const (
@@ -163,46 +163,48 @@ func (a *action) followTo(queue string) {
 	}
 }
 
-// countOnce counts the messages that the dialog is about. If the filter of a cause also matches
-// other causes, as "timeout" matches "timeout_db", the action becomes one on the cause's messages.
+// countOnce counts the jobs of the list that have not changed, and that the action can take. If the
+// filter of a cause also matches other causes, as "timeout" matches "timeout_db", the action becomes
+// one on the cause's jobs.
 func (a *action) countOnce(q *queue, f *filter) error {
-	cause := a.in.Get("cause")
-	n, exact, err := q.matching(f, maxItems)
-	mayHaveOthers := a.Kind == "retry" && f.query.GetState() != fsmpb.MessageState_DEAD
-	if err == nil && (mayHaveOthers || strings.HasPrefix(cause, "error:")) {
-		found, next, peekErr := q.peek(f.query, nil, maxItems)
-		wanted := slices.DeleteFunc(slices.Clone(found), func(m *message) bool {
-			return !m.Failed || cause != "" && cause != "error:"+m.Reason().Prefix
-		})
-		switch {
-		case peekErr != nil:
-			return peekErr
-		case len(wanted) == len(found):
-		case len(wanted) > 0 && cause != "": // no filter can say it
-			a.in.Del("all")
-			a.in.Del("id")
-			for _, m := range first(queryItems, wanted) {
-				a.in.Add("id", m.Ref())
-			}
-		default:
-			n, exact = uint64(len(wanted)), next == nil
-		}
+	found, next, err := q.peek(f.query, nil, maxItems)
+	if err != nil {
+		return err
 	}
-	if a.in.Set("count", fmt.Sprint(n)); !exact {
+	listed, unchanged := whole(a.in.Get("all")), uint64(len(found))
+	if next == nil && listed > unchanged {
+		a.in.Set("changed", fmt.Sprint(listed-unchanged))
+	}
+	cause, isCause := strings.CutPrefix(a.in.Get("cause"), "error:")
+	found = slices.DeleteFunc(found, func(m *message) bool {
+		return a.Kind == "retry" && !m.Failed || a.discards() && !query.FailuresMatch(m.Failures, f.query.Error, true) ||
+			isCause && cause != m.Reason().Prefix
+	})
+	takesAll := uint64(len(found)) == unchanged
+	switch {
+	case isCause && !takesAll && len(found) > 0: // no filter can say it
+		a.in.Del("all")
+		a.in.Del("id")
+		for _, m := range first(queryItems, found) {
+			a.in.Add("id", m.Ref())
+		}
+	case next == nil:
+		a.in.Set("count", fmt.Sprint(len(found)))
+	case listed > 0 && takesAll:
+		a.in.Set("count", fmt.Sprint(listed))
+	default:
 		a.in.Set("count", "all")
 	}
-	return err
+	return nil
 }
 
-// ofFilter starts a task. The dialog counts the messages once. The task handles no more than it has
-// said, and leaves out the messages that have arrived or moved on since the dialog has opened.
+// ofFilter starts a task on the jobs that the user's list has matched. The task handles no more than
+// the dialog has counted, and the cluster leaves out the jobs that have arrived or changed since
+// the list was read.
 func (c change) ofFilter(a *action, q *queue) error {
-	conditions := a.in["q"]
-	if !a.in.Has("asked") { // a condition on the time must not select more while the dialog is open
-		a.in.Set("asked", fmt.Sprint(a.page.Now.Unix()))
-	}
-	if !a.in.Has("opened") { // "asked" stays in seconds, because a node of the previous release can get the form
-		a.in.Set("opened", fmt.Sprint(a.page.Now.UnixMilli()))
+	conditions, opened := a.in["q"], int64(whole(a.in.Get("opened")))
+	if opened == 0 {
+		return invalid("The form does not say when you saw the list. Load the page again.")
 	}
 	f, err := filterOf(conditions, time.Unix(int64(whole(a.in.Get("asked"))), 0).In(a.page.Now.Location()))
 	if err != nil {
@@ -214,8 +216,13 @@ func (c change) ofFilter(a *action, q *queue) error {
 	if f.queue != "" && f.queue != q.Name {
 		return invalid("The filter names another queue.")
 	}
+	if a.Kind == "stop" && !f.canChange() {
+		f.freeze(opened, &f.query.SentBeforeMs, "SentBefore", "--sent-before") // busy jobs must stop, too
+	} else {
+		f.freeze(opened, &f.query.SinceBeforeMs, "SinceBefore", "--since-before")
+		a.Text += " Jobs that have arrived or changed since you saw the list are left out."
+	}
 	if !a.in.Has("count") {
-		f.deletes = a.discards()
 		if err := a.countOnce(q, f); err != nil {
 			return err
 		} else if !a.in.Has("all") {
@@ -223,10 +230,13 @@ func (c change) ofFilter(a *action, q *queue) error {
 		}
 	}
 	n, messages := whole(a.in.Get("count")), "all matching messages"
+	changed := whole(a.in.Get("changed"))
 	if n > 0 {
 		messages = count(n, "message")
 	} else if a.in.Get("count") != "all" {
-		if f.deletes && f.query.Error != "" {
+		if changed > 0 && changed == whole(a.in.Get("all")) {
+			return invalid("Every job of your list has changed or left the queue since you saw it, so this changes nothing.")
+		} else if a.discards() && f.query.Error != "" {
 			return invalid("No message matches any more. A " + a.Kind + " looks only at the beginning of each error.")
 		} else if a.Kind == "retry" {
 			return invalid("No message that matches has failed, so there is nothing to retry.")
@@ -235,6 +245,9 @@ func (c change) ofFilter(a *action, q *queue) error {
 	}
 	if c.ask(a, messages); len(conditions) > 0 {
 		a.Text = "Only those with " + inWords(conditions) + ". " + a.Text
+	}
+	if changed > 0 {
+		a.Text += " " + plural(changed, "job of your list has", "jobs of your list have") + " changed or left the queue already."
 	}
 	if a.Danger && (n == 0 || n >= confirmFrom) {
 		a.Confirm = a.in.Get("count")
@@ -252,12 +265,6 @@ func (c change) ofFilter(a *action, q *queue) error {
 	}
 	if n > 0 {
 		c.fields["MaxNumberOfMessages"], c.command = n, append(c.command, "--max", fmt.Sprint(n))
-	}
-	if opened := int64(whole(a.in.Get("opened"))); a.Kind == "stop" && !f.canChange() {
-		f.freeze(opened, &f.query.SentBeforeMs, "SentBefore", "--sent-before") // busy jobs must stop, too
-	} else {
-		f.freeze(opened, &f.query.SinceBeforeMs, "SinceBefore", "--since-before")
-		a.Text += " Messages that change their state before you confirm are left out."
 	}
 	c.fields["Action"], c.fields["Filter"] = c.apiAction, f.json
 	a.calls = []call{messageCall(q.Name, c.fields, append(c.command, f.flags...)...)}

@@ -54,6 +54,7 @@ type page struct {
 	Queue     *queue // of a page about one queue
 
 	quotas           *fsmpb.QuotaList
+	listedMS         int64                         // see Listed
 	allProcesses     *processes                    // nil until the page needs them
 	processesByQueue map[string][]*cluster.Process // likewise
 	lastMinutes      [2]history.Sample             // a buffer for newQueue, which can run 10,000 times

@@ -50,10 +50,10 @@ func TestWhatOffersRedo(t *testing.T) {
 
 func TestRequestsOfRedo(t *testing.T) {
 	for form, want := range map[string]string{
-		"step=+a":                 `"return" "q" "2f" "--redo" " a"]`,
-		"steps=a+b%0D%0A%0D%0A+c": `"Redo":["a b" "c"]`,
-		"steps=a&all=yes&count=9": `"--redo" "a" "--per-second" "10" "--max" "5"`,
-		"steps=+":                 "Enter the name",
+		"step=+a":                          `"return" "q" "2f" "--redo" " a"]`,
+		"steps=a+b%0D%0A%0D%0A+c":          `"Redo":["a b" "c"]`,
+		"steps=a&all=yes&count=9&opened=1": `"--redo" "a" "--per-second" "10" "--max" "5"`,
+		"steps=+":                          "Enter the name",
 	} {
 		in, _ := url.ParseQuery(form + "&queue=q&id=2f")
 		a := &action{page: pageOfJob(&fsmpb.PeekedMessage{}, fsmpb.Verb_MANAGE), Kind: "redo", in: in}

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"fmt"
 	"html/template"
 	"strings"
@@ -11,6 +12,16 @@ import (
 // An action applies only to the job as its page has shown it. So buttons and checkboxes name a job
 // with its version, and the cluster refuses the action if the job has another one by then. Dialogs
 // also compare the job themselves, to tell the user early.
+
+// Listed returns the values with which a form says when its list was read. An action on all jobs of
+// the list leaves out those that have arrived or changed since.
+//
+// "opened" is the time of the state that the page has read, because the state of a follower can be
+// older than its clock. Only a leader of the previous release does not report that time.
+// "asked" is the time from which a condition such as after:2h counts.
+func (p *page) Listed() []pair {
+	return []pair{{"opened", fmt.Sprint(cmp.Or(p.listedMS, p.Now.UnixMilli()))}, {"asked", fmt.Sprint(p.Now.Unix())}}
+}
 
 // Ref returns the ID of the job, followed by a colon and its version if it has one.
 func (m *message) Ref() string { return strings.TrimSuffix(m.ID()+":"+m.Version, ":") }
