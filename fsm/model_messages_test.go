@@ -209,10 +209,15 @@ func (m *model) messagesDue(d store.Due) (left int, more bool) {
 			}
 		} else if first.wait != nil {
 			left += m.waitDue(q, first)
-		} else if first.awaitsKey() && first.firstJob() != 0 {
-			m.lookAtFirst(q, first)
-		} else if first.awaitsKey() {
-			m.lookAtKey(q, first)
+		} else if since := first.sinceMS; first.awaitsKey() {
+			if first.firstJob() != 0 {
+				m.lookAtFirst(q, first)
+			} else {
+				m.lookAtKey(q, first)
+			}
+			if first.awaitsKey() && m.level >= visibleChangesLevel {
+				first.sinceMS = since
+			}
 		} else if first.mustRollBack() {
 			if m.cannotMove(first) {
 				return m.budget.duePerEntry, true

@@ -187,6 +187,8 @@ func (m *model) handle(q *modelQueue, x *modelMessage, t *fsmpb.Task) (code stri
 	switch {
 	case x == nil || !x.hasState(c.Filter), !slices.Contains(q.peek(c.Filter, t.Set), x.number):
 		return errcode.MessageNotFound
+	case c.Stop == nil && c.Return == nil && m.level >= visibleChangesLevel && x.hasSignalSince(c.Filter.SinceBeforeMs):
+		return errcode.MessageNotFound
 	case c.Stop != nil && m.resistsStop(q, x):
 		t.Warning, t.Warned = cmp.Or(t.Warning, &fsmpb.Warning{Code: errcode.WarnCompensationSpared}), t.Warned+1
 		return errcode.CompensationsHeld
@@ -247,6 +249,12 @@ func (m *model) handle(q *modelQueue, x *modelMessage, t *fsmpb.Task) (code stri
 	}
 	m.warnings = returned.Warnings
 	return returned.Error.GetCode()
+}
+
+// hasSignalSince reports whether an unfinished job has got a signal at a time or later. 0 is no time.
+func (x *modelMessage) hasSignalSince(ms int64) bool {
+	isNew := func(e *fsmpb.Step) bool { return e.Kind == fsmpb.StepKind_SIGNAL && e.AtMs >= ms }
+	return ms != 0 && !x.isFinished() && slices.ContainsFunc(x.entries, isNew)
 }
 
 // extendsWait reports whether a task names a wait with a deadline, and has a later one for it.

@@ -4512,7 +4512,10 @@ components:
             The set that the job has joined. If no set has the name, the members of deleted sets with that
             name match.
         WaitName: {type: string, minLength: 1, description: 'The name of the sleep, signal or call for which the job waits.'}
-        SinceBefore: {type: string, format: date-time, description: 'The message has entered its state before this time, as `Since` shows.'}
+        SinceBefore:
+          type: string
+          format: date-time
+          description: The message has entered its state before this time, as `Since` shows. A delete also skips a job that has got a signal since.
         SinceAfter: {type: string, format: date-time, description: The message has entered its state at this time or later.}
         MoreTexts: {type: array, items: {type: string, minLength: 1}, description: 'With `Text`, further parts that the body must also have.'}
     StartedTask:
