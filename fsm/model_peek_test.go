@@ -55,7 +55,7 @@ func (q *modelQueue) peek(f *fsmpb.MessageFilter, set uint64) (numbers []uint64)
 		isInTime := since >= f.SinceAfterMs && (f.SinceBeforeMs == 0 || since < f.SinceBeforeMs)
 		if inSet && isInTime && (set == 0 || set == x.setID) && (f.Worker == "" || f.Worker == x.worker) && (f.Group == "" || f.Group == x.group) &&
 			strings.HasPrefix(reason, f.Error) && x.attempts >= f.MinAttempts && (f.SentBeforeMs == 0 || x.sentMS < f.SentBeforeMs) &&
-			x.sentMS >= f.SentAfterMs && (f.WaitName == "" || x.wait.isFor(f.WaitName)) {
+			(f.ErrorPattern == "" || f.ErrorPattern == query.ErrorPattern(reason)) && x.sentMS >= f.SentAfterMs && (f.WaitName == "" || x.wait.isFor(f.WaitName)) {
 			numbers = append(numbers, x.number)
 		}
 	}

@@ -187,6 +187,8 @@ func (m *model) handle(q *modelQueue, x *modelMessage, t *fsmpb.Task) (code stri
 	switch {
 	case x == nil || !x.hasState(c.Filter), !slices.Contains(q.peek(c.Filter, t.Set), x.number):
 		return errcode.MessageNotFound
+	case c.Filter.ErrorPattern != "" && x.failures[len(x.failures)-1].FailedMs > t.CreatedMs:
+		return errcode.MessageNotFound
 	case c.Stop == nil && c.Return == nil && m.level >= visibleChangesLevel && x.hasSignalSince(c.Filter.SinceBeforeMs):
 		return errcode.MessageNotFound
 	case c.Stop != nil && m.resistsStop(q, x):
@@ -331,6 +333,9 @@ func (s *speaker) newTask(t *rapid.T, queue string) *fsmpb.CreateTask {
 	c := &fsmpb.CreateTask{Queue: queue, Filter: &fsmpb.MessageFilter{
 		Error: one(t, "because", []string{"", "", "", "time"}), Group: one(t, "of", []string{"", "", "", "g1"}),
 	}}
+	if c.Filter.Error != "" && s.model.level >= ErrorPatternLevel && s.model.sent%2 == 0 {
+		c.Filter.ErrorPattern = "timeout: no answer"
+	}
 	if state := draw(t, "in", 0, 7); state > 3 {
 		c.Filter.State = fsmpb.MessageState(state - 4).Enum()
 	}

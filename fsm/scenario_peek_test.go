@@ -119,7 +119,7 @@ func (s *scenario) groups(queue string, a arguments) string {
 func (s *scenario) filter(a arguments) *fsmpb.MessageFilter {
 	f := &fsmpb.MessageFilter{
 		Worker: a.options["worker"], Error: a.options["error"], Text: a.options["text"], Group: a.options["group"], MinAttempts: uint32(s.number(a, "attempts", 0)),
-		Set: a.options["set"], WaitName: a.options["waits"],
+		Set: a.options["set"], WaitName: a.options["waits"], ErrorPattern: a.options["pattern"],
 	}
 	if text, ok := a.options["and"]; ok {
 		f.MoreTexts = []string{text}

@@ -74,7 +74,7 @@ func (s *scenario) task(name string) *fsmpb.Task {
 }
 
 // step proposes a step as the leader does, with up to numbers=N messages. It repeats it again=N times.
-// after-delete=m1 and after-return=m1 change a message after the search.
+// after-delete=m1 and after-return=m1 change a message after the search, and so does after-failure=r1, a moment later.
 func (s *scenario) step(t *fsmpb.Task, a arguments) string {
 	numbers, count := s.fsm.FindMessages(s.t.Context(), t)
 	n := min(len(numbers), int(s.number(a, "numbers", limits.MaxTaskMessages)))
@@ -87,6 +87,10 @@ func (s *scenario) step(t *fsmpb.Task, a arguments) string {
 	}
 	if taken, ok := a.options["after-return"]; ok {
 		s.returnMessages(t.Create.Queue, []string{taken}, a)
+	}
+	if failing, ok := a.options["after-failure"]; ok {
+		s.now++
+		s.returnMessages(t.Create.Queue, []string{failing}, a)
 	}
 	for range 1 + s.number(a, "again", 0) {
 		if r := s.apply(&fsmpb.Command{Op: &fsmpb.Command_StepTask{StepTask: c}}); r.Error != nil {

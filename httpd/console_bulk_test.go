@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/httpd/console"
 )
@@ -130,4 +131,24 @@ func TestAllNeedsTheTimeOfItsList(t *testing.T) {
 	a.sendTo("q", "")
 	form := url.Values{"do": {"delete"}, "queue": {"q"}, "all": {"1"}, "confirmed": {"yes"}}
 	a.postDialog("/queues", form).says("Load the page again")
+}
+
+func TestAnActionTakesExactlyOneCause(t *testing.T) {
+	const timeout, stolen = "charge card: dial tcp: i/o timeout", "charge card: card was declined as stolen"
+	for _, level := range []uint32{fsm.MinLevel, fsm.MaxLevel} {
+		a := newStateAPIAt(t, Config{}, level)
+		a.must("POST", "/v1/queues", `{"name":"q"}`)
+		a.deadJobs(timeout, timeout, timeout, stolen, timeout+" in the refund", "order 100: bank timeout", "order 101: bank timeout")
+
+		causes := a.openPage("/dead-letters").says("3 have the same error", stolen+" in q", "order *: bank timeout in q")
+		causes.follow("List the messages").says("3 of 7")
+		dialog := causes.pressButton("delete")
+		dialog.says("Delete 3 messages")
+		if strings.Contains(dialog.text, "ErrorPattern") != (level >= fsm.ErrorPatternLevel) {
+			t.Errorf("at level %d, the dialog says: %s", level, dialog.text)
+		}
+		dialog.confirm()
+		a.finishBulkOperations()
+		a.openPage("/dead-letters").says("4 dead letters. 2 have a similar error", stolen, "in the refund")
+	}
 }

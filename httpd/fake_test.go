@@ -45,6 +45,7 @@ type fakeNode struct {
 
 	backup      *fakeBackup // nil: none is running
 	backupEnded chan struct{}
+	viewLevel   uint32 // the level that Cluster reports
 	backupText  string // empty: a short text
 
 	onReceive func(ctx context.Context, wait time.Duration)
@@ -105,7 +106,7 @@ func (n *fakeNode) Cluster() cluster.View {
 	if n.starting {
 		return cluster.View{}
 	}
-	return cluster.View{ClusterID: "c1", Node: "n1", Leader: "n2", Term: 3, LeaderLastContactMs: 12, Summary: "Well.", Members: []cluster.MemberView{
+	return cluster.View{ClusterID: "c1", Node: "n1", Leader: "n2", Term: 3, LeaderLastContactMs: 12, Summary: "Well.", Level: n.viewLevel, Members: []cluster.MemberView{
 		{Name: "n1", ID: "n1-abc", Voter: true, HTTP: "h:1", Cluster: "h:2", Lag: 4, Version: "v", LastContactMs: -1,
 			Up: true, Ready: true, LagSeconds: .5, AppliedIndex: 7, DiskFree: 9, ClockDifferenceMs: -3}},
 		StateHashes: []cluster.StateHash{{Index: 8, Hash: "00000000000000ab"}}}

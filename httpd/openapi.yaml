@@ -4500,6 +4500,12 @@ components:
             exception. Peeks, and returns without `Dead`, also match the outermost exception, which is the
             last line that begins with `raised as`, `in AggregateError` or `in SuppressedError`. They also
             match the error of a failed step or child job, after `has failed:`.
+        ErrorPattern:
+          type: string
+          minLength: 1
+          description: |
+            The whole newest error, without its stack trace, and with `*` for each number, ID and quoted value, such as
+            `order *: no field "*"`. The console groups dead jobs by this pattern, and shows it in their filter.
         Attributes: {$ref: '#/components/schemas/MessageAttributes'}
         Text: {type: string, minLength: 1, description: 'A part of the body, with the same upper and lower case.'}
         MinAttempts: {type: integer, minimum: 1, maximum: 2147483647, description: 'The message has had at least this many attempts.'}

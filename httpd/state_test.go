@@ -58,6 +58,7 @@ func openStateAPI(t *testing.T, cfg Config, level uint32) *testAPI {
 		t.Fatal(err)
 	}
 	fake := newFakeNode()
+	fake.viewLevel = level
 	n := &stateNode{fakeNode: fake, fsm: f, used: make(chan uint64, 100)}
 	a := &testAPI{t: t, node: fake, server: serverFor(cfg, n, routes)}
 	a.server.registration = RegistrationOpen

@@ -5139,7 +5139,8 @@ type MessageFilter struct {
 	// These limit PeekedMessage.since_ms, as the times of the send do.
 	SinceBeforeMs int64    `protobuf:"varint,13,opt,name=since_before_ms,json=sinceBeforeMs,proto3" json:"since_before_ms,omitempty"`
 	SinceAfterMs  int64    `protobuf:"varint,14,opt,name=since_after_ms,json=sinceAfterMs,proto3" json:"since_after_ms,omitempty"`
-	MoreTexts     []string `protobuf:"bytes,20,rep,name=more_texts,json=moreTexts,proto3" json:"more_texts,omitempty"` // further parts of the body
+	MoreTexts     []string `protobuf:"bytes,20,rep,name=more_texts,json=moreTexts,proto3" json:"more_texts,omitempty"`          // further parts of the body
+	ErrorPattern  string   `protobuf:"bytes,21,opt,name=error_pattern,json=errorPattern,proto3" json:"error_pattern,omitempty"` // of the newest failure. See fsm/query/peek_error.go
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5277,6 +5278,13 @@ func (x *MessageFilter) GetMoreTexts() []string {
 		return x.MoreTexts
 	}
 	return nil
+}
+
+func (x *MessageFilter) GetErrorPattern() string {
+	if x != nil {
+		return x.ErrorPattern
+	}
+	return ""
 }
 
 // PeekPosition is the position of a message in the order in which queries return them.
@@ -9880,7 +9888,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\bJobCount\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x121\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x1b.fastqueue.fsm.MessageStateR\x05state\x12\x14\n" +
-	"\x05count\x18\x03 \x01(\rR\x05count\"\x85\x04\n" +
+	"\x05count\x18\x03 \x01(\rR\x05count\"\xb0\x04\n" +
 	"\rMessageFilter\x126\n" +
 	"\x05state\x18\x01 \x01(\x0e2\x1b.fastqueue.fsm.MessageStateH\x00R\x05state\x88\x01\x01\x12\x16\n" +
 	"\x06worker\x18\x02 \x01(\tR\x06worker\x12\x14\n" +
@@ -9900,7 +9908,8 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x0fsince_before_ms\x18\r \x01(\x03R\rsinceBeforeMs\x12$\n" +
 	"\x0esince_after_ms\x18\x0e \x01(\x03R\fsinceAfterMs\x12\x1d\n" +
 	"\n" +
-	"more_texts\x18\x14 \x03(\tR\tmoreTextsB\b\n" +
+	"more_texts\x18\x14 \x03(\tR\tmoreTexts\x12)\n" +
+	"\rerror_pattern\x18\x15 \x01(\tB\x04\x88\xb5\x18\bR\ferrorPatternB\b\n" +
 	"\x06_state\"\xbb\x01\n" +
 	"\fPeekPosition\x121\n" +
 	"\x05state\x18\x01 \x01(\x0e2\x1b.fastqueue.fsm.MessageStateR\x05state\x12\x13\n" +

@@ -248,7 +248,7 @@ func (p *page) attempted(number uint64) (m jobstate.Message, failures []*fsmpb.F
 		failures = Get(p.v, store.FailuresKey(p.queue.Id, number), &fsmpb.Failures{}).GetFailures()
 	}
 	ok = FailuresMatch(failures, f.GetError(), p.discards) && (!p.onlyFailed || m.AwaitsRetry(failures))
-	return m, failures, ok && p.hasEnteredInTime(&m)
+	return m, failures, ok && p.hasEnteredInTime(&m) && HasErrorPattern(failures, f.GetErrorPattern())
 }
 
 // LimitsSince reports whether a filter asks when a message has entered its state.

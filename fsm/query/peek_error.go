@@ -1,6 +1,8 @@
 package query
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"regexp"
 	"strings"
 
@@ -21,6 +23,55 @@ func FailuresMatch(failures []*fsmpb.Failure, text string, discards bool) bool {
 		return errorMatches(reason, text)
 	}
 	return innerErrorMatches(reason, text) || strings.HasPrefix(outermostError(reason), text)
+}
+
+var (
+	// startOfStack matches the first line of a stack trace of Python, Java, Node.js or Go.
+	startOfStack = regexp.MustCompile(`\n(?:[ \t]+(?:File "|at )|goroutine \d|Traceback \(|stack of error \d)`)
+	// changingPart matches a quoted value with the word "step" or "call" before it, an email address,
+	// or words with digits, such as A17, a UUID or 10.0.0.1:443.
+	changingPart = regexp.MustCompile(`(?:\b(?:[Ss]tep|call) )?"(?:[^"\\]|\\.)*"|\B'[^']*'\B|[\w.+-]+@[\w.-]+|` +
+		`(?:\w[\w-]*)?\d[\w-]*(?:[.:,][\w-]*\d[\w-]*)*`)
+	digits = regexp.MustCompile(`\d+`)
+)
+
+// maxPatternBytes keeps a pattern short enough for a link and for the filter of a task.
+const maxPatternBytes = 400
+
+// ErrorMessage returns an error in one line, without its stack trace.
+func ErrorMessage(reason string) string {
+	if at := startOfStack.FindStringIndex(reason); at != nil {
+		reason = reason[:at[0]]
+	}
+	return strings.Join(strings.Fields(reason), " ")
+}
+
+// ErrorPattern returns what errors with the same cause have in common: their message, with a star for
+// each number, ID and quoted value. So "order 17: bank timeout" gives "order *: bank timeout". The
+// names of steps, calls and exception classes stay. A long pattern ends with a hash of the whole one.
+//
+// Only queries compute patterns, so a change needs no level.
+func ErrorPattern(reason string) string {
+	pattern := changingPart.ReplaceAllStringFunc(ErrorMessage(reason), func(part string) string {
+		switch {
+		case part[0] == '"' || part[0] == '\'':
+			return part[:1] + "*" + part[:1]
+		case strings.HasSuffix(part, `"`):
+			return digits.ReplaceAllString(part, "*")
+		case strings.HasSuffix(part, "Error") || strings.HasSuffix(part, "Exception"):
+			return part
+		}
+		return "*"
+	})
+	if len(pattern) > maxPatternBytes {
+		return fmt.Sprintf("%s… %.8x", strings.ToValidUTF8(pattern[:maxPatternBytes], ""), sha256.Sum256([]byte(pattern)))
+	}
+	return pattern
+}
+
+// HasErrorPattern reports whether the newest failure has a pattern. An empty one is no condition.
+func HasErrorPattern(failures []*fsmpb.Failure, pattern string) bool {
+	return pattern == "" || len(failures) > 0 && ErrorPattern(failures[len(failures)-1].Error) == pattern
 }
 
 // stepFailure matches what the libraries put before the error of a step or a child, such as

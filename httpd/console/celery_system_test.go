@@ -50,7 +50,7 @@ func TestSystemCeleryTaskIsRetried(t *testing.T) {
 	b.has("shop.celery", 0, 1)
 	b.logIn("admin")
 	b.open("/dead-letters")
-	b.sees("FileNotFoundError: [Errno … in shop.celery", "No such file or directory: 'invoice-17.txt'")
+	b.sees("FileNotFoundError: [Errno 2] No such file or directory: 'invoice-17.txt'", "in shop.celery")
 	const waiting = "0b5f1c1e-7d1a-4c57-9d0e-3f6a2b8c9d10"
 	run(`app.tasks["add"].apply_async([1, 2], task_id="` + waiting + `", queue="later", countdown=3600)`)
 	b.open("/search?q=" + waiting)

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/query"
 )
 
 // maxDeadQueues limits the queues whose dead letters one page reads.
@@ -21,6 +22,7 @@ type cause struct {
 	Queue     *queue
 	Messages  []*message // from newest to oldest
 	Condition string     // selects them; empty: no filter can
+	Differs   bool       // the errors have one pattern, but other values
 	isSample  bool       // the page has not read all dead letters
 }
 
@@ -29,17 +31,17 @@ func sumUp(messages []*message, by string) []*cause {
 	causes := map[string]*cause{}
 	for _, m := range messages {
 		name, condition := "no error", ""
-		switch reason := m.Reason(); {
+		switch {
 		case by == "queue":
 			name, condition = "all errors", "state:dead"
 		case by == "group" && m.Message.Group == "":
 			name = "no group"
 		case by == "group":
 			name, condition = m.Message.Group, "group:"+m.Message.Group
-		case strings.HasSuffix(reason.Prefix, " "):
-			name, condition = reason.Prefix+"…", "error:"+reason.Prefix
-		case strings.TrimSpace(reason.Kind) != "":
-			name, condition = strings.TrimSuffix(reason.Prefix, ":"), "error:"+reason.Prefix
+		default:
+			if pattern := m.Reason().Pattern(); pattern != "" {
+				name, condition = pattern, "error-pattern:"+pattern
+			}
 		}
 		key := m.Queue.Name + " " + condition
 		if causes[key] == nil {
@@ -47,9 +49,23 @@ func sumUp(messages []*message, by string) []*cause {
 		}
 		causes[key].Messages = append(causes[key].Messages, m)
 	}
+	for _, c := range causes {
+		if strings.HasPrefix(c.Condition, "error-pattern:") {
+			c.nameByMessage()
+		}
+	}
 	return slices.SortedFunc(maps.Values(causes), func(a, b *cause) int {
 		return cmp.Or(cmp.Compare(len(b.Messages), len(a.Messages)), cmp.Compare(a.Key, b.Key))
 	})
+}
+
+// nameByMessage replaces the pattern in the name by the error itself, if all jobs have the same one.
+func (c *cause) nameByMessage() {
+	text := query.ErrorMessage(c.Newest().Reason().text)
+	c.Differs = slices.ContainsFunc(c.Messages, func(m *message) bool { return query.ErrorMessage(m.Reason().text) != text })
+	if !c.Differs {
+		c.Name = text
+	}
 }
 
 // Newest returns the message that died last.
@@ -69,8 +85,7 @@ func (c *cause) Examples() []*message {
 // Conditions returns the filter for these messages, which includes that of the page.
 func (c *cause) Conditions() []string {
 	all := c.Queue.page.Conditions()
-	isNarrower := func(text string) bool { return strings.HasPrefix(text, c.Condition) }
-	if c.Condition != "" && !slices.ContainsFunc(all, isNarrower) {
+	if c.Condition != "" && !slices.Contains(all, c.Condition) {
 		all = append(all, c.Condition)
 	}
 	return append(slices.DeleteFunc(all, func(text string) bool {
@@ -81,7 +96,7 @@ func (c *cause) Conditions() []string {
 
 // Do returns the attributes of a button that acts on these messages, and on no other cause.
 func (c *cause) Do(kind string) template.HTMLAttr {
-	pairs := []string{"cause", c.Condition}
+	var pairs []string
 	if !c.isSample {
 		pairs = append(pairs, "all", fmt.Sprint(len(c.Messages)))
 	}

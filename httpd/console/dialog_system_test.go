@@ -84,7 +84,7 @@ var dialogJourneys = []struct {
 		w.kill(w.orders, 5, "timeout_db: pool exhausted")
 		w.sees("7 have the same error")
 		w.click("Delete 3 messages", "Delete 3 messages")
-		w.sees("3 messages are deleted")
+		w.sees("3 are deleted. Finished")
 		w.has(w.orders, 0, 8)
 	}},
 	{"a signal with another name", func(w *operators) {

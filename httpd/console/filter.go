@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/query"
 	"github.com/fastqueue/fastqueue/internal/input"
@@ -21,7 +22,7 @@ import (
 // of the body. For other lists, it is a part of a row.
 
 var conditionNames = []string{"state", "group", "worker", "error", "text", "attribute", "attempts", "age", "after", "before", "queue", "set", "waits-for",
-	"since-after", "since-before"}
+	"since-after", "since-before", "error-pattern"}
 
 // stateOf reads a state that a filter can name.
 func stateOf(text string) (state fsmpb.MessageState, ok bool) {
@@ -154,6 +155,8 @@ func filterOf(conditions []string, now time.Time) (*filter, error) {
 			f.query.Worker, f.json["Worker"] = value, value
 		case "error":
 			f.query.Error, f.json["Error"] = value, value
+		case "error-pattern":
+			f.query.ErrorPattern, f.json["ErrorPattern"] = value, value
 		case "text":
 			if f.query.Text == "" {
 				f.query.Text, f.json["Text"] = value, value
@@ -228,10 +231,14 @@ func (f *filter) addTime(at time.Time, field, flag string) int64 {
 	return max(1, at.UnixMilli())
 }
 
+// hasErrorPatterns reports whether the cluster can filter by the pattern of an error. During an
+// upgrade, pages compare the patterns themselves, and actions name each job.
+func (p *page) hasErrorPatterns() bool { return p.Cluster.Level >= fsm.ErrorPatternLevel }
+
 // canChange reports whether a message can begin or cease to match the filter.
 func (f *filter) canChange() bool {
 	q := f.query
-	return q.State != nil || q.Worker+q.Error+q.WaitName != "" || q.MinAttempts > 0 || query.LimitsSince(q)
+	return q.State != nil || q.Worker+q.Error+q.ErrorPattern+q.WaitName != "" || q.MinAttempts > 0 || query.LimitsSince(q)
 }
 
 // freeze lowers an upper limit on times of the query, so that it leaves out what happens after atMS.

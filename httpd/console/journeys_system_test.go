@@ -75,7 +75,7 @@ var journeys = []struct {
 		b.kill("payments", 3, "timeout_of_bank: closed")
 		b.kill("payments", 20, "timeout: POST /v2/captures answered 504")
 		b.open("")
-		b.sees("payments has 23 dead letters", "The error is timeout in 20 of 23")
+		b.sees("payments has 23 dead letters", "The error is timeout: POST /v2/captures answered 504 in 20 of 23")
 		b.click("Review 23 messages")
 		b.sees("20 have the same error", "answered 504", "group lumen-lamps")
 	}},
@@ -104,7 +104,7 @@ var journeys = []struct {
 	{"a delete takes no more than its dialog has said", func(b *browser) {
 		b.open("/dead-letters")
 		b.click("Delete 3 messages")
-		b.sees("Only those with the error timeout_of_bank")
+		b.sees("Only those with the error “timeout_of_bank: closed”")
 		b.kill("payments", 2, "timeout_of_bank: closed")
 		b.click("Delete 3 messages")
 		b.sees("3 are deleted. Finished")

@@ -9,6 +9,7 @@ import (
 	"html/template"
 	"net/http"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -17,6 +18,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/jobid"
+	"github.com/fastqueue/fastqueue/fsm/query"
 )
 
 const (
@@ -49,10 +51,16 @@ func (q *queue) readMessages(query *fsmpb.PeekMessages) (all []*message, next *f
 
 // peek returns up to limit messages. It gives up after a few queries, and next then says where to continue.
 func (q *queue) peek(f *fsmpb.MessageFilter, after *fsmpb.PeekPosition, limit int) (all []*message, next *fsmpb.PeekPosition, err error) {
+	var pattern string
+	if f.GetErrorPattern() != "" && !q.page.hasErrorPatterns() {
+		f = proto.CloneOf(f)
+		pattern, f.ErrorPattern = f.ErrorPattern, ""
+	}
 	next = after
 	for range 1 + limit/queryItems {
 		var some []*message
 		some, next, err = q.readMessages(&fsmpb.PeekMessages{Filter: f, After: next, Limit: uint32(min(queryItems, limit-len(all)))})
+		some = slices.DeleteFunc(some, func(m *message) bool { return !query.HasErrorPattern(m.Failures, pattern) })
 		if all = append(all, some...); next == nil || len(all) == limit {
 			break
 		}

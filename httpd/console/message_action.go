@@ -164,8 +164,7 @@ func (a *action) followTo(queue string) {
 }
 
 // countOnce counts the jobs of the list that have not changed, and that the action can take. If the
-// filter of a cause also matches other causes, as "timeout" matches "timeout_db", the action becomes
-// one on the cause's jobs.
+// cluster does not know the filter yet, the action becomes one on a selection of these jobs.
 func (a *action) countOnce(q *queue, f *filter) error {
 	found, next, err := q.peek(f.query, nil, maxItems)
 	if err != nil {
@@ -175,14 +174,11 @@ func (a *action) countOnce(q *queue, f *filter) error {
 	if next == nil && listed > unchanged {
 		a.in.Set("changed", fmt.Sprint(listed-unchanged))
 	}
-	cause, isCause := strings.CutPrefix(a.in.Get("cause"), "error:")
 	found = slices.DeleteFunc(found, func(m *message) bool {
-		return a.Kind == "retry" && !m.Failed || a.discards() && !query.FailuresMatch(m.Failures, f.query.Error, true) ||
-			isCause && cause != m.Reason().Prefix
+		return a.Kind == "retry" && !m.Failed || a.discards() && !query.FailuresMatch(m.Failures, f.query.Error, true)
 	})
-	takesAll := uint64(len(found)) == unchanged
 	switch {
-	case isCause && !takesAll && len(found) > 0: // no filter can say it
+	case f.query.ErrorPattern != "" && !a.page.hasErrorPatterns() && len(found) > 0:
 		a.in.Del("all")
 		a.in.Del("id")
 		for _, m := range first(queryItems, found) {
@@ -190,7 +186,7 @@ func (a *action) countOnce(q *queue, f *filter) error {
 		}
 	case next == nil:
 		a.in.Set("count", fmt.Sprint(len(found)))
-	case listed > 0 && takesAll:
+	case listed > 0 && uint64(len(found)) == unchanged:
 		a.in.Set("count", fmt.Sprint(listed))
 	default:
 		a.in.Set("count", "all")
@@ -287,6 +283,8 @@ func inWords(conditions []string) string {
 			words[subjectOf(text)] = "the " + name + " " + clip(80, value)
 		case name == "error" && !strings.HasSuffix(value, ":"):
 			words[name] = "any error that begins with " + clip(80, value)
+		case name == "error-pattern":
+			words[name] = "the error “" + clip(200, value) + "”"
 		case name == "waits-for":
 			words[name] = "a wait for " + clip(80, value)
 		case name == "attempts" || name == "age":

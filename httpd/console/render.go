@@ -69,7 +69,7 @@ var templates = sync.OnceValue(func() *template.Template {
 		"splitWorker": splitWorker, "searchLink": searchLink, "milliseconds": milliseconds,
 		"offersStop": offersStop, "offersRollback": offersRollback,
 		"bytes": func(n any) string { return humanize.Bytes(uint64(toFloat(n))) },
-		"right": rights.Text, "hasPrefix": strings.HasPrefix, "hasSuffix": strings.HasSuffix, "words": strings.Fields, "upper": strings.ToUpper,
+		"right": rights.Text, "hasPrefix": strings.HasPrefix, "words": strings.Fields, "upper": strings.ToUpper,
 	}).ParseFS(templateFiles, "templates/*.html"))
 })
 

@@ -95,7 +95,7 @@ func TestSystemCopiedTextFindsItsMessages(t *testing.T) {
 	b.filter(`"url": "/?a=b"`)
 	b.sees("Nothing matches")
 	b.click(`"url":"/?a=b"`)
-	b.sees("bounced in crm.news")
+	b.sees("bounced: no such user in crm.news")
 
 	b.open("/queue?name=crm.news")
 	b.filter(`"customer": "c-1"`)

@@ -68,7 +68,7 @@ func (r timeRange) parse(name string, now time.Time, onlyReads bool) (after, bef
 // filterNames are the flags of filterFlags.
 var filterNames = []string{
 	"state", "group", "set", "worker", "error", "attribute", "text", "min-attempts", "sent-before", "sent-after", "waits-for",
-	"since-before", "since-after",
+	"since-before", "since-after", "error-pattern",
 }
 
 // hasFilter reports whether the command line has a flag of filterFlags.
@@ -87,6 +87,7 @@ func (o *filterFlags) addWithStates(f *pflag.FlagSet, stateUsage string, moreSta
 	f.StringVar(&o.filter.Group, "group", "", "group of the messages")
 	f.StringVar(&o.filter.Worker, "worker", "", "name of the worker that received the message last")
 	f.StringVar(&o.filter.Error, "error", "", "beginning of the newest error, such as smtp_timeout")
+	f.StringVar(&o.filter.ErrorPattern, "error-pattern", "", "whole newest error, with * for each number, ID and quoted value, such as 'order *: timeout'")
 	f.StringArrayVar(&o.attributes, "attribute", nil, "attribute of the messages, as NAME=VALUE; can be given several times")
 	f.Var(&o.texts, "text", "part of the body; if given several times, the body must have all parts")
 	f.StringVar(&o.filter.WaitName, "waits-for", "", "name of the wait, signal or call for which the jobs wait")

@@ -30,7 +30,7 @@ func Confirm(c *cobra.Command, api *client.Client, queue string, f *client.Filte
 		shownLimit("sent after", f.SentAfter) + shownLimit("sent before", f.SentBefore) +
 		shownLimit("in their state since after", f.SinceAfter) + shownLimit("in their state since before", f.SinceBefore)
 	limit := &f.SinceBefore
-	if f.State == "any" && f.Worker+f.Error+f.WaitName == "" && f.MinAttempts == 0 && f.SinceAfter.IsZero() {
+	if f.State == "any" && f.Worker+f.Error+f.ErrorPattern+f.WaitName == "" && f.MinAttempts == 0 && f.SinceAfter.IsZero() {
 		limit = &f.SentBefore // such a filter means the same jobs in every state, also the busy ones
 	}
 	if limit.IsZero() || limit.After(asked) {

@@ -35,6 +35,7 @@ type MessageFilter struct {
 	SinceBefore *string                    `json:"SinceBefore"`
 	SinceAfter  *string                    `json:"SinceAfter"`
 	MoreTexts   decode.BoundedList[string] `json:"MoreTexts"`
+	Pattern     *string                    `json:"ErrorPattern"`
 }
 
 // UnmarshalJSONFrom implements json.UnmarshalerFrom. It rejects unknown fields also in requests that ignore others, because a
@@ -67,7 +68,7 @@ func (f *MessageFilter) encode() (*fsmpb.MessageFilter, error) {
 	}{
 		{"MessageGroupId", f.Group, &out.Group}, {"Worker", (*string)(f.Worker), &out.Worker},
 		{"Error", (*string)(f.Error), &out.Error}, {"Text", f.Text, &out.Text}, {"Set", f.Set, &out.Set},
-		{"WaitName", f.WaitName, &out.WaitName},
+		{"WaitName", f.WaitName, &out.WaitName}, {"ErrorPattern", f.Pattern, &out.ErrorPattern},
 	}
 	empty := f.State == nil && len(f.Attributes) == 0 && !f.MinAttempts.Given &&
 		cmp.Or(f.SentBefore, f.SentAfter, f.SinceBefore, f.SinceAfter) == nil

@@ -84,6 +84,7 @@ type filterView struct {
 	SinceBefore *wire.Timestamp `json:"SinceBefore,omitempty"`
 	SinceAfter  *wire.Timestamp `json:"SinceAfter,omitempty"`
 	MoreTexts   []string        `json:"MoreTexts,omitempty"`
+	Pattern     string          `json:"ErrorPattern,omitempty"`
 }
 
 func viewOfTask(t *fsmpb.Task) TaskView {
@@ -101,6 +102,7 @@ func viewOfTask(t *fsmpb.Task) TaskView {
 		MinAttempts: f.GetMinAttempts(), SentBefore: wire.TimestampOrNull(f.GetSentBeforeMs()), Set: f.GetSet(),
 		SentAfter: wire.TimestampOrNull(f.GetSentAfterMs()), WaitName: f.GetWaitName(), MoreTexts: f.GetMoreTexts(),
 		SinceBefore: wire.TimestampOrNull(f.GetSinceBeforeMs()), SinceAfter: wire.TimestampOrNull(f.GetSinceAfterMs()),
+		Pattern: f.GetErrorPattern(),
 	}
 	if f != nil && f.State != nil {
 		filter.State = wire.StateName(f.GetState())
