@@ -152,3 +152,24 @@ func TestAnActionTakesExactlyOneCause(t *testing.T) {
 		a.openPage("/dead-letters").says("4 dead letters. 2 have a similar error", stolen, "in the refund")
 	}
 }
+
+func TestLossesCountFinishedJobs(t *testing.T) {
+	a := newQueueAPI(t, `,"keep_finished":600`)
+	a.sendMany("q", 120, `"MessageBody":"x"`)
+	a.shows(a.action("q", "DeleteMessage", `"Filter":{"State":"ready"}`), `{}`)
+	a.finishBulkOperations()
+	page := a.openPage("/queue?name=q").says("Purge 120 jobs")
+	for _, action := range []string{"purge", "delete-queue"} {
+		dialog := page.pressButton(action)
+		dialog.says("120 jobs", "0 open and 120 finished jobs")
+		dialog.confirm().says("Type 120 to confirm.")
+	}
+
+	save := url.Values{"do": {"update-queue"}, "was.max_finished": {"1000000"}, "max_finished": {"10"}, "confirmed": {"yes"}}
+	dialog := a.postDialog("/queue/settings?name=q", save)
+	dialog.says("Delete 110 finished jobs?")
+	dialog.confirm().says("Type 110 to confirm.")
+	a.shows(a.do("GET", "/v1/queues/q", ""), `{"finished":120,"max_finished":1000000}`)
+	dialog.confirm("typed", "110").says("1 setting of q changed")
+	a.shows(a.do("GET", "/v1/queues/q", ""), `{"max_finished":10}`)
+}

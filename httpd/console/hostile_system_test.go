@@ -31,7 +31,7 @@ func plainRequests(b *browser) {
 	expect("/console/backup", "", 200, "")
 	expect("/console?do=purge&queue=plain&confirmed=yes", "", 200, "")
 	expect(Path, "do=purge&queue=plain&confirmed=yes", 403, "", "Sec-Fetch-Site", "same-site")
-	expect(Path, "do=purge&queue=plain", 200, "Purge 1 message from plain?")
+	expect(Path, "do=purge&queue=plain", 200, "Purge 1 job from plain?")
 	expect(Path, "do=delete&queue=plain&all=yes&opened=4102444800000&q=queue:other&confirmed=yes", 400, "names another queue")
 	expect(Path, "do=delete&queue=plain&all=yes&opened=4102444800000&q=text:123&q=text:order", 200, "Only those with the text 123 and the text order.")
 	expect(Path, "do=move&queue=plain&id=1&to="+strings.Repeat("x", maxFormBytes), 400, "too large")

@@ -51,24 +51,50 @@ func pauseQueues(a *action) error {
 	return nil
 }
 
-// destroys prepares an action that deletes all messages of a queue. Their number stays the one that the dialog showed first.
+// Stored returns the number of open and finished jobs, which a purge deletes.
+func (q *queue) Stored() uint64 { return q.Length() + q.Finished }
+
+// destroys prepares an action that deletes all jobs of a queue. Their number stays the one that the dialog showed first.
 func (a *action) destroys() (queue, messages string, err error) {
 	if !a.in.Has("count") {
 		q, err := a.page.queueNamed(a.in.Get("queue"))
 		if err != nil {
 			return "", "", err
 		}
-		a.in.Set("count", fmt.Sprint(q.Length()))
+		a.in.Set("count", fmt.Sprint(q.Stored()))
+		a.in.Set("finished", fmt.Sprint(q.Finished))
 	}
 	n := whole(a.in.Get("count"))
 	if n >= confirmFrom {
 		a.Confirm = fmt.Sprint(n)
 	}
-	a.Text, a.Danger = "This deletes the messages in all states, also finished jobs, and those that arrive until you confirm. Nobody can bring them back.", true
+	a.Text, a.Danger = "This deletes the jobs in all states, also those that arrive until you confirm. Nobody can bring them back.", true
+	if finished := whole(a.in.Get("finished")); finished > 0 {
+		a.Text = "The queue has " + number(n-min(n, finished)) + " open and " + count(finished, "finished job") + ". " + a.Text
+	}
 	if a.in.Has("loss") {
 		a.Text, a.Confirm = a.in.Get("loss")+" First stop the jobs that hold compensations, and let the sent ones finish. "+a.Text, "force"
 	}
-	return a.in.Get("queue"), count(n, "message"), nil
+	return a.in.Get("queue"), count(n, "job"), nil
+}
+
+// confirmTrim turns a save of the settings into a dialog if a lower limit deletes finished jobs.
+// Their number stays the one that the dialog showed first.
+func (a *action) confirmTrim(q *queue, changes object) {
+	limit, _ := changes["max_finished"].(int64)
+	if !a.in.Has("trims") {
+		if !a.in.Has("confirmed") || limit < 1 || uint64(limit) >= q.Finished {
+			return
+		}
+		a.in.Set("trims", fmt.Sprint(q.Finished-uint64(limit)))
+		a.in.Del("confirmed")
+	}
+	n := whole(a.in.Get("trims"))
+	if n >= confirmFrom {
+		a.Confirm = fmt.Sprint(n)
+	}
+	a.Title, a.Button, a.Danger = cmp.Or(a.Title, "Delete "+count(n, "finished job")+"?"), "Save and delete", true
+	a.Text = "With this limit, the queue deletes its oldest " + count(n, "finished job") + " and their results. Nobody can bring them back. " + a.Text
 }
 
 func purgeQueue(a *action) error {

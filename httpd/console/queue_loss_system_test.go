@@ -41,8 +41,19 @@ func TestSystemSettingsAndPurgesLoseNothing(t *testing.T) {
 	b.until(`!$('dialog[open]')`)
 	b.check(b.details("reminders").Retention == 60, "the confirmed retention is not saved")
 
+	b.queue("bills", 0)
+	b.send("bills", 3, client.Message{Body: "x", Keep: time.Hour})
+	b.finish("bills", 3, "")
+	b.open("/queue/settings?name=bills")
+	b.fill("max_finished", "1")
+	b.press("\r")
+	b.sees("Delete 2 finished jobs?")
+	b.check(b.details("bills").Finished == 3, "jobs are deleted without a confirmation")
+	b.click("Save and delete")
+	b.sees("1 setting of bills changed", "Finished1")
+
 	b.queue("charges", 0)
-	for _, buttons := range [][2]string{{"Purge", "Purge 1 message"}, {"Delete charges", "Delete charges"}} {
+	for _, buttons := range [][2]string{{"Purge", "Purge 1 job"}, {"Delete charges", "Delete charges"}} {
 		b.send("charges", 1, client.Message{Body: "x", Key: "o-1", IfExists: client.IfExistsOnce})
 		b.open("/queue?name=charges")
 		b.click("More", buttons[0], buttons[1])

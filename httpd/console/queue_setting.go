@@ -143,7 +143,7 @@ func (q *queue) effect(s settingRow) string {
 	case s.Name == "keep_finished":
 		return "Jobs that are finished already keep their time."
 	case s.Name == "max_finished" && n < q.Finished:
-		return "The queue has " + count(q.Finished, "finished job") + ", so the oldest ones are deleted at once."
+		return "The queue has " + count(q.Finished, "finished job") + ", so the oldest " + plural(q.Finished-n, "is", "are") + " deleted."
 	}
 	return ""
 }
@@ -181,6 +181,7 @@ func updateQueue(a *action) error {
 		most := a.ask(field{Name: "delete_up_to", Label: "Delete up to", Type: "number", Hint: "Type the number to confirm. Round it up if more messages are about to expire."})
 		body["delete_up_to"], command = integer(cmp.Or(most, "0")), append(command, "--delete-up-to", most)
 	}
+	a.confirmTrim(p.Queue, body)
 	a.sends(http.MethodPatch, apiPath("queues", p.Queue.Name), body, command...)
 	return nil
 }

@@ -58,11 +58,11 @@ func (p *prefixFlags) preview(c *cobra.Command, api *client.Client) ([]client.Qu
 		return nil, cli.WithExitCode(err, cli.ExitNotFound)
 	}
 	err = new(cli.Output).Print(c.OutOrStdout(), nil, func(t *tabwriter.Writer) {
-		fmt.Fprintln(t, "QUEUE\tMESSAGES\tSTATE\tNEEDED BY")
+		fmt.Fprintln(t, "QUEUE\tMESSAGES\tFINISHED\tSTATE\tNEEDED BY")
 		for _, q := range all {
 			needs := q.NeededBy
 			needs.Schedules += q.Schedules
-			fmt.Fprintf(t, "%s\t%d\t%s\t%s\n", q.Name, q.MessageCount, stateOf(&q), shownNeeds(needs))
+			fmt.Fprintf(t, "%s\t%d\t%d\t%s\t%s\n", q.Name, q.MessageCount, q.Finished, stateOf(&q), shownNeeds(needs))
 		}
 	})
 	isLast := func(q client.QueueDetails) bool { return q.Topic || q.Limiter }
