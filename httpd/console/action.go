@@ -263,6 +263,8 @@ func (a *action) carryOut() bool {
 		case a.in.Has("only") && (got.Code == errcode.JobChanged || got.Code == errcode.MessageNotFound):
 			m, _ := a.openJob()
 			a.Button, a.Problem = "", movedOn(m)
+		case got.Code == errcode.StopTooLate: // its text says that nothing was changed
+			a.Button, a.Text = "", ""
 		case i > 0:
 			a.Problem += " Before that, " + count(i, "request") + " succeeded."
 		case !isRetry:

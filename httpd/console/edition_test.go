@@ -43,7 +43,7 @@ func confirmInQueue(t *testing.T, form string) (a *action, sent string) {
 func TestStopOfASelectionSkipsWhatIsTooLate(t *testing.T) {
 	a, sent := confirmInQueue(t, "stop&id=30&id=31&id=2f&reason=fraud")
 	wantTexts(t, sent, "stop q 30 ", "stop q 2f --reason fraud --before-commit", `"BeforeCommit":true`, `"Reason":"fraud"`)
-	wantTexts(t, a.done.Text, "1 message is stopped. 2 were skipped")
+	wantTexts(t, a.done.Text, "1 message is stopped. 1 was skipped, because its commit has begun. 1 has finished")
 }
 
 func TestStopOfAFilter(t *testing.T) {

@@ -117,6 +117,7 @@ const (
 	selectAll = "Select all on this page"
 	nowWaits  = "The job has moved on, so this changes nothing. Now it waits for approval."
 	nowRuns   = "The job has moved on, so this changes nothing. Now it is leased."
+	tooLate   = `cannot be rolled back, because its commit "ship" has begun`
 )
 
 // staleActions has the ways to act on a job. In each, a user opens the dialog, the job moves on,
@@ -170,11 +171,12 @@ var staleActions = []struct {
 	{"delete", "selection", (*operators).dead, (*operators).list, []string{selectAll, "Delete 1"}, nil, (*operators).retried, nowWaits},
 	{"delete", "filter", (*operators).dead, (*operators).list, []string{selectAll, "Select all 1", "Delete 1"}, nil, (*operators).retried, "0 are deleted."},
 	{"delete", "cause", (*operators).dead, (*operators).causes, []string{"Delete 1 message"}, nil, (*operators).retried, "0 are deleted."},
-	{"stop", "selection", (*operators).waiting, (*operators).list, []string{selectAll, "Stop 1"}, nil, (*operators).approved, "1 was skipped"},
+	{"stop", "selection", func(w *operators) { w.order(0) }, (*operators).list, []string{selectAll, "Stop 1"}, nil,
+		func(w *operators) { w.work(nil) }, "1 was skipped, because its commit has begun"},
 	{"stop", "filter", (*operators).dead, func(w *operators) string { return w.list() + "&q=dead" },
 		[]string{selectAll, "Select all 1", "Stop 1"}, nil, (*operators).retried, "0 are stopped."},
 	{"stop-job", "shipped", func(w *operators) { w.order(0) }, (*operators).journey, []string{"Stop"}, nil,
-		func(w *operators) { w.work(nil) }, "Now it waits for receipt."},
+		func(w *operators) { w.work(nil) }, tooLate},
 	{"stop-job", "forced", func(w *operators) {
 		w.order(0)
 		w.work(errors.New("no response"))
@@ -301,7 +303,7 @@ func stopDuringACommit(w *operators) {
 	close(mayShip)
 	await(shipped)
 	w.confirm()
-	w.sees(nowRuns)
+	w.sees(tooLate)
 	close(mayEnd)
 	w.must(<-ended)
 	w.open(w.journey())

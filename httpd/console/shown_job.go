@@ -39,11 +39,14 @@ func (a *action) shownJob(q *queue, ref string) (*message, error) {
 	if err != nil {
 		return nil, err
 	}
-	allowsNewSteps := a.Kind == "signal" || a.Kind == "stop" || a.Kind == "stop-job"
+	if m == nil || m.MovedTo() != "" || m.IsFinished() != (a.Kind == "rerun") {
+		return m, invalid(movedOn(m))
+	}
+	allowsNewSteps := a.Kind == "signal" || a.Kind == "stop-job"
+	hasChanged := a.in.Has("since") && a.in.Get("since") != fmt.Sprint(m.SinceMs) ||
+		version != "" && version != m.Version && !allowsNewSteps
 	switch {
-	case m == nil, m.MovedTo() != "", m.IsFinished() != (a.Kind == "rerun"),
-		a.in.Has("since") && a.in.Get("since") != fmt.Sprint(m.SinceMs),
-		version != "" && version != m.Version && !allowsNewSteps:
+	case hasChanged && !a.isPlainStop():
 		return m, invalid(movedOn(m))
 	case a.discards() && m.StillUndoes():
 		return m, invalid("A compensation, such as a refund, must still undo a step. To cancel it anyway, open its page.")
@@ -51,6 +54,13 @@ func (a *action) shownJob(q *queue, ref string) (*message, error) {
 		return m, invalid("Only a job that has failed can be retried. This one " + m.doing() + ".")
 	}
 	return m, nil
+}
+
+// isPlainStop reports whether the action is a stop without force. That carries no version, because a
+// job that polls gets a new one with each wait. Only the start of a commit changes what a stop does,
+// and the cluster checks that.
+func (a *action) isPlainStop() bool {
+	return a.Kind == "stop" || a.Kind == "stop-job" && !a.in.Has("force")
 }
 
 // discards reports whether the action deletes or stops a selection.

@@ -15,7 +15,7 @@ func TestRequestsCarryTheShownVersion(t *testing.T) {
 	for kind, job := range map[string]*fsmpb.PeekedMessage{
 		"retry": {State: fsmpb.MessageState_DEAD}, "redo": {State: fsmpb.MessageState_DEAD}, "edit": {},
 		"start": {State: stateDelayed}, "return": {State: fsmpb.MessageState_LEASED}, "rerun": {State: fsmpb.MessageState_DONE},
-		"move": {}, "stop": {}, "delete": {}, "signal": {}, "stop-job": {}, "cancel-job": {},
+		"move": {}, "delete": {}, "signal": {}, "cancel-job": {},
 		"end-wait": {State: stateDelayed, Waiting: &fsmpb.Waiting{Kind: kindSleep}},
 	} {
 		for _, version := range []string{"7-a", ""} { // a link can name a job without its version

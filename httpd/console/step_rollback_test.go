@@ -97,7 +97,7 @@ func TestNoRedoOfASuccessWithOptions(t *testing.T) {
 // A job can change while its dialog is open, so each case confirms a form without that dialog.
 func TestOnlyAnInformedUserForces(t *testing.T) {
 	for _, c := range []struct{ job, form, command, problem string }{
-		{"DEAD HELD", "stop-job", "stop q 2f", ""},
+		{"DEAD HELD", "stop-job", "stop q 2f --before-commit", ""},
 		{"DEAD COMMITTING", "stop-job", "", "has moved on"},
 		{"DEAD COMMITTING", "stop-job&force=yes&since=9", "", "Type force"},
 		{"DEAD COMMITTING", "stop-job&force=yes&since=9&typed=force", "stop q 2f --force", ""},

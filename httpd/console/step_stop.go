@@ -82,19 +82,29 @@ func stopJob(a *action) error {
 		default:
 			a.Text = m.AboutStop()
 		}
+		if !a.in.Has("late") && !a.in.Has("confirmed") { // the dialog opens
+			a.in.Set("late", "skip")
+			if m.Rollback.GetCommit() != "" {
+				a.in.Set("late", "stop")
+			}
+		}
 	}
 	queue, id := a.in.Get("queue"), a.jobID()
 	a.Title = "Stop job " + clip(16, id) + "?"
 	a.Button, a.Cancel, a.Danger = "Stop the job", "Keep it", true
 	body, command := object{"Action": "StopMessage"}, []string{"stop", queue}
+	ref := id
 	if isForced {
+		ref = a.in.Get("id")
 		a.Title, a.Button, a.Confirm = "Force job "+clip(16, id)+" to roll back?", "Roll back", forceWord
 		body["Force"], command = true, append(command, "--force")
+	} else if a.in.Get("late") != "stop" {
+		body["BeforeCommit"], command = true, append(command, "--before-commit")
 	}
 	if reason := a.askForStopReason(); reason != "" {
 		body["Reason"], command = reason, append(command, "--reason", reason)
 	}
-	a.calls = []call{onJob(a.in.Get("id"), body, command...)}
+	a.calls = []call{onJob(ref, body, command...)}
 	a.done.Text = "The job has got the stop"
 	return nil
 }
@@ -130,22 +140,24 @@ func (a *action) stopOfMany(q *queue) change {
 }
 
 // stopEach sends one request for each job, because stops have no batch. Like a task, it skips the
-// jobs that have moved on.
+// jobs that it can no longer stop as the dialog has said.
 func (c change) stopEach(a *action, refs []string) {
 	for _, ref := range refs {
+		id, _, _ := strings.Cut(ref, ":")
 		body := object{"Action": c.apiAction}
 		maps.Copy(body, c.fields)
-		a.calls = append(a.calls, onJob(ref, body, c.command...))
+		a.calls = append(a.calls, onJob(id, body, c.command...))
 	}
-	a.skips = []string{errcode.MessageNotFound, errcode.StopTooLate, errcode.JobChanged}
-	skipped := 0
+	a.skips = []string{errcode.MessageNotFound, errcode.StopTooLate}
+	outcomes := map[string]int{} // by error code
 	a.finished = func(got *reply) {
-		if got.Code != "" {
-			skipped++
+		outcomes[got.Code]++
+		a.done.Text = plural(outcomes[""], "message is ", "messages are ") + c.result
+		if n := outcomes[errcode.StopTooLate]; n > 0 {
+			a.done.Text += ". " + plural(n, "was skipped, because its", "were skipped, because their") + " commit has begun"
 		}
-		a.done.Text = plural(len(refs)-skipped, "message is ", "messages are ") + c.result
-		if skipped > 0 {
-			a.done.Text += ". " + plural(skipped, "was", "were") + " skipped, because the stop came too late"
+		if n := outcomes[errcode.MessageNotFound]; n > 0 {
+			a.done.Text += ". " + plural(n, "has", "have") + " finished or left the queue"
 		}
 	}
 }
