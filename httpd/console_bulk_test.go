@@ -6,6 +6,7 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -172,4 +173,25 @@ func TestLossesCountFinishedJobs(t *testing.T) {
 	a.shows(a.do("GET", "/v1/queues/q", ""), `{"finished":120,"max_finished":1000000}`)
 	dialog.confirm("typed", "110").says("1 setting of q changed")
 	a.shows(a.do("GET", "/v1/queues/q", ""), `{"max_finished":10}`)
+}
+
+func TestTheBannerOfABulkOperationIsTrue(t *testing.T) {
+	a := newQueueAPI(t, "")
+	a.deadJobs(slices.Repeat([]string{"down"}, 8)...)
+	a.openPage("/dead-letters").pressButton("retry").confirm()
+	a.finishBulkOperations()
+	a.openPage("/queue?name=q").says("5 are ready again.").omits("It was started")
+	a.shows(a.action("q", "ReceiveMessage", `"MaxNumberOfMessages":5,"VisibilityTimeout":3600`), `{}`)
+
+	dialog := a.openPage("/dead-letters").pressButton("retry")
+	a.pass(time.Second)
+	for _, id := range []string{"6", "7", "8"} {
+		a.shows(a.action("q", "ReturnMessage", `"MessageId":%q`, id), `{}`)
+		a.failNext("q", "down")
+	}
+	dialog.confirm()
+	a.finishBulkOperations()
+	a.openPage("/queue?name=q").says("0 are ready again.", "up to 3 jobs, but found 0", "changed since").omits("failed again")
+	a.pass(2 * time.Minute)
+	a.openPage("/queue?name=q").omits("ready again")
 }

@@ -166,9 +166,9 @@ var journeys = []struct {
 		b.click("Select all on this page", "Select all 500", "Retry failed", "Retry 500 messages")
 		b.fill("rate", "1")
 		b.press("\r")
-		b.click("Pause the task", "Pause the task")
-		b.sees("Resume the task")
-		b.click("Cancel the rest", "Cancel the task")
+		b.click("Pause the bulk operation", "Pause the bulk operation")
+		b.sees("Resume the bulk operation")
+		b.click("Cancel the rest", "Cancel the bulk operation")
 		b.sees("Cancelled")
 	}},
 	{"a purge wants its number", func(b *browser) {

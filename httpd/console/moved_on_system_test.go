@@ -166,7 +166,7 @@ var staleActions = []struct {
 	}, "0 are ready again."},
 	{"rerun", "done", (*operators).done, (*operators).journey, []string{"Rerun"}, nil, func(w *operators) { w.other("Rerun", "Rerun 1 message") }, "The job has moved on"},
 	{"move", "selection", (*operators).dead, (*operators).list, []string{selectAll, "Move 1"}, []string{"to", "refunds"}, (*operators).retried, nowWaits},
-	{"move", "filter", (*operators).dead, (*operators).list, []string{selectAll, "Select all 1", "Move 1"}, []string{"to", "refunds"}, (*operators).retried, "0 are ready again."},
+	{"move", "filter", (*operators).dead, (*operators).list, []string{selectAll, "Select all 1", "Move 1"}, []string{"to", "refunds"}, (*operators).retried, "0 are moved."},
 	{"delete", "running", (*operators).running, (*operators).journey, []string{"Delete 1 message"}, nil, (*operators).takenAgain, nowRuns},
 	{"delete", "selection", (*operators).dead, (*operators).list, []string{selectAll, "Delete 1"}, nil, (*operators).retried, nowWaits},
 	{"delete", "filter", (*operators).dead, (*operators).list, []string{selectAll, "Select all 1", "Delete 1"}, nil, (*operators).retried, "0 are deleted."},

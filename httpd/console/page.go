@@ -99,10 +99,7 @@ func (p *page) load() error {
 	if err != nil {
 		return err
 	}
-	p.Tasks = slices.DeleteFunc(tasks.GetTasks().GetTasks(), func(t *fsmpb.Task) bool {
-		age := p.Since(t.EndedMs) // the outcome of a trial can take a while
-		return t.EndedMs != 0 && age > time.Minute && (!isTrial(t) || age > 15*time.Minute)
-	})
+	p.Tasks = p.currentTasks(tasks.GetTasks().GetTasks())
 	found, err := p.read(&fsmpb.Query{Op: &fsmpb.Query_ListSchedules{ListSchedules: &fsmpb.ListSchedules{Limit: 99}}})
 	if err != nil {
 		return err

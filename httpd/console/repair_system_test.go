@@ -130,7 +130,7 @@ func rerunJobs(b *incident) {
 	b.click("Rerun 8 messages")
 	b.sees("6 are sent again.", "Paused, because the queue or its quota is full")
 	b.finish("bills", b.lease("bills", 8, "shop/1"))
-	b.click("Resume the task", "Resume the task")
+	b.click("Resume the bulk operation", "Resume the bulk operation")
 	b.sees("7 are sent again.", "1 was skipped")
 	b.has("bills", 1, 0)
 }

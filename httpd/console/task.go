@@ -3,6 +3,7 @@ package console
 import (
 	"net/http"
 	"slices"
+	"time"
 
 	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
@@ -15,27 +16,52 @@ func changeTask(a *action) error {
 	switch how {
 	case "pause", "resume":
 		a.sends(http.MethodPatch, apiPath("tasks", id), object{"paused": how == "pause"}, "task", how, id)
-		a.done.Text = "The task is " + how + "d"
+		a.done.Text = "The bulk operation is " + how + "d"
 	case "cancel":
 		a.sends(http.MethodDelete, apiPath("tasks", id), nil, "task", how, id)
-		a.done.Text = "The task is cancelled"
+		a.done.Text = "The bulk operation is cancelled"
 	default:
-		return invalid("A task can be paused, resumed or cancelled.")
+		return invalid("A bulk operation can be paused, resumed or cancelled.")
 	}
-	a.Button = capital(how) + " the task"
+	a.Button = capital(how) + " the bulk operation"
 	a.Title, a.Text = a.Button+" in "+a.in.Get("queue")+"?", "Messages that it has handled stay as they are now."
 	return nil
 }
 
-// Progress returns the tasks that this page shows: the newest one of each queue.
-func (p *page) Progress() (tasks []*fsmpb.Task) {
+// currentTasks returns the newest task of each queue, from newest to oldest, unless it has ended a
+// while ago. An older task never takes its place.
+func (p *page) currentTasks(all []*fsmpb.Task) (current []*fsmpb.Task) {
 	seen := map[string]bool{}
-	for _, t := range slices.Backward(p.Tasks) {
-		if name := t.Create.Queue; !seen[name] && (p.Queue == nil || p.Queue.Name == name) {
-			seen[name], tasks = true, append(tasks, t)
+	for _, t := range slices.Backward(all) {
+		shownFor := time.Minute
+		if isTrial(t) { // its outcome can take a while
+			shownFor = 15 * time.Minute
 		}
+		if !seen[t.Create.Queue] && (t.EndedMs == 0 || p.Since(t.EndedMs) <= shownFor) {
+			current = append(current, t)
+		}
+		seen[t.Create.Queue] = true
 	}
-	return first(5, tasks)
+	return current
+}
+
+// Progress returns the tasks that this page shows.
+func (p *page) Progress() []*fsmpb.Task {
+	isOther := func(t *fsmpb.Task) bool { return p.Queue != nil && p.Queue.Name != t.Create.Queue }
+	return first(5, slices.DeleteFunc(slices.Clone(p.Tasks), isOther))
+}
+
+// Shortfall says why a finished task has found fewer jobs than it was started for, or returns "".
+func (p *page) Shortfall(t *fsmpb.Task) string {
+	found := t.Done + t.Skipped
+	if t.Status != fsmpb.TaskStatus_DONE || found >= t.Create.Max {
+		return ""
+	}
+	text := "It was started for up to " + count(t.Create.Max, "job") + ", but found " + number(found)
+	if ms := t.Create.Filter.GetSinceBeforeMs(); ms != 0 {
+		return text + ". It leaves out jobs that have changed since " + p.When(ms) + "."
+	}
+	return text + "."
 }
 
 // Reason completes "Cancelled" or "Paused" if the cluster has ended or paused a task.
@@ -48,7 +74,7 @@ func (p *page) Reason(t *fsmpb.Task) string {
 	case errcode.TargetFull:
 		return ", because the queue " + e.Queue + " is full"
 	case errcode.QueueFull:
-		return ", because the queue or its quota is full. Resume the task when there is room"
+		return ", because the queue or its quota is full. Resume it when there is room"
 	case errcode.OtherOrder:
 		return ", because only one of the two queues is a FIFO queue"
 	case errcode.Forbidden:
@@ -71,10 +97,11 @@ func (p *page) WarningOf(t *fsmpb.Task) string {
 // isTrial reports whether a task retries a few messages, to see whether they succeed.
 func isTrial(t *fsmpb.Task) bool { return t.Create.Return != nil && t.Create.Max == trialSize }
 
-// Outcome says how the messages of a finished retry are doing. It is empty for other tasks.
+// Outcome says how the messages of a finished retry are doing. It is empty for other tasks,
+// and for a retry that has taken no job.
 func (p *page) Outcome(t *fsmpb.Task) string {
 	r, name := t.Create.Return, t.Create.Queue
-	if t.EndedMs == 0 || r == nil || r.Queue != "" || r.Rerun || t.Create.Filter.GetState() == fsmpb.MessageState_LEASED {
+	if t.EndedMs == 0 || t.Done == 0 || r == nil || r.Queue != "" || r.Rerun || t.Create.Filter.GetState() == fsmpb.MessageState_LEASED {
 		return ""
 	}
 	failed, open, isComplete := 0, 0, true
