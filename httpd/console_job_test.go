@@ -26,3 +26,12 @@ func TestAJobThatPollsCanBeStopped(t *testing.T) {
 		c.shows(c.do("GET", "/v1/queues/refunds", ""), `{"ready":1}`)
 	}
 }
+
+func TestARefusedSignalPromisesNothingAndKeepsItsValue(t *testing.T) {
+	c := newCheckout(t)
+	c.returnAs("delayed", `"Wait":{"Kind":"signal","Name":"approval"}`)
+	dialog := c.openPage("/queue/message?name=q&id=" + c.id).pressButton("signal")
+	c.pass(time.Second)
+	c.shows(c.action("q", "SignalMessage", `"MessageId":%q,"Name":"approval"`, c.id), `{}`)
+	dialog.confirm("value", "checked by Ada").says("has moved on", "checked by Ada").omits("The signal stays")
+}

@@ -198,7 +198,7 @@ func (p *page) act() (next string) {
 	}
 	switch confirmed := a.in.Has("confirmed"); {
 	case err != nil && a.Button == "":
-		a.Title, a.Cancel = "This is not possible", "Close"
+		a.Title, a.Text, a.Cancel = "This is not possible", "", "Close"
 		fallthrough
 	case err != nil && confirmed:
 		p.response.Status, a.Problem = p.explain(err)
@@ -262,7 +262,7 @@ func (a *action) carryOut() bool {
 			a.Problem += " Close this dialog and look at the page before you try again."
 		case a.in.Has("only") && (got.Code == errcode.JobChanged || got.Code == errcode.MessageNotFound):
 			m, _ := a.openJob()
-			a.Button, a.Problem = "", movedOn(m)
+			a.Button, a.Text, a.Problem = "", "", movedOn(m)
 		case got.Code == errcode.StopTooLate: // its text says that nothing was changed
 			a.Button, a.Text = "", ""
 		case i > 0:

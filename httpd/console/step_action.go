@@ -41,6 +41,11 @@ func signalJob(a *action) error {
 	if a.Attempt() == "" { // a repeated request gets its stored result, even if the job has finished since
 		m, err := a.openJob()
 		if err != nil {
+			for _, typed := range []field{{Name: "name", Label: "Name"}, {Name: "value", Label: "Value", Type: "textarea"}} {
+				if a.in.Get(typed.Name) != "" { // the user may want to copy it
+					a.ask(typed)
+				}
+			}
 			return err
 		}
 		if m.WaitsForSignal() {
