@@ -35,3 +35,15 @@ func TestARefusedSignalPromisesNothingAndKeepsItsValue(t *testing.T) {
 	c.shows(c.action("q", "SignalMessage", `"MessageId":%q,"Name":"approval"`, c.id), `{}`)
 	dialog.confirm("value", "checked by Ada").says("has moved on", "checked by Ada").omits("The signal stays")
 }
+
+func TestRowsOfASearchDescribeTheirJobs(t *testing.T) {
+	a := newQueueAPI(t, `,"keep_finished":600`)
+	const job = `"MessageBody":"{\"order\":4711}","MessageGroupId":"c17","MessageDeduplicationId":"o-1"`
+	a.shows(a.action("q", "SendMessage", job), `{}`)
+	a.failNext("q", "ValueError: no zip")
+	a.openPage("/search?q=group:c17").says("Job 1 in q dead, ValueError: no zip sent ", "UTC, key o-1 order 4711")
+	a.shows(a.action("q", "ReturnMessage", `"MessageId":"1"`), `{}`)
+	a.finishJob("q", handle(t, a.action("q", "ReceiveMessage", `"Worker":"w"`)), "")
+	a.openPage("/search?q=group:c17").says("Job 1 in q done sent ").omits("ValueError")
+	a.openPage("/search?q=o-1").says("Job 1 in q done sent ", "key o-1")
+}

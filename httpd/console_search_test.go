@@ -34,7 +34,7 @@ func TestConsoleFindsOpenAndFinishedJobs(t *testing.T) {
 	if strings.Contains(journey.html, "color%3Dred") {
 		t.Error("an attribute that is no label has a link")
 	}
-	byOrder := journey.follow("4711").says("2 jobs with order=4711 Job 1 in q done Job 2 in log delayed")
+	byOrder := journey.follow("4711").says("2 jobs with order=4711 Job 1 in q done", "Job 2 in log delayed")
 	byOrder.says("log 1 0 0 0 0 0 0 q 0 0 0 0 1 0 0").omits("Erase").omits("Schedule ada").follow("1<").says("1 of 1")
 	journey.follow("c17").says("2 jobs of c17", "Schedule ada in q", "Erase this group").omits("bob")
 	a.openPage("/queue/message?name=q&id="+padded).follow("c17 ").says("1 job of c17", "Job 3 in q")

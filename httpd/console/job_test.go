@@ -47,7 +47,7 @@ func TestSearchReadsAllPagesAndPutsJobsFirst(t *testing.T) {
 	})
 	p.Queues = []*queue{{QueueInfo: &fsmpb.QueueInfo{Name: "orders"}}}
 	for text, want := range map[string]string{
-		"order":         "[{dead Job 1f in refund died in ship  /console/queue/message?id=1f&name=refund} {queues orders",
+		"order":         "[{dead Job 1f in refund died in ship  /console/queue/message?id=1f&name=refund ",
 		"order group:a": "[] [No queue or page has this name, and no job that you may see has exactly this key or ID. A finished job",
 	} {
 		p.Query.Set("q", text)

@@ -12,19 +12,22 @@ import (
 )
 
 // result is a row of the search.
-type result struct{ Icon, Text, Kind, Keys, Link string }
+type result struct {
+	Icon, Text, Kind, Keys, Link string
+	Job                          *message // nil: the row is no job
+}
 
 var mainPages = []result{
-	{"overview", "Overview", "", "g o", link("")},
-	{"queues", "Queues", "", "g q", link("/queues")},
-	{"dead-letters", "Dead letters", "", "g d", link("/dead-letters")},
-	{"workers", "Workers", "", "g w", link("/workers")},
-	{"schedule", "Schedules", "", "g t", link("/schedules")},
-	{"sets", "Sets", "", "g e", link("/sets")},
-	{"send", "Send a message", "", "g s", link("/send")},
-	{"usage", "Usage", "", "g u", link("/usage")},
-	{"cluster", "Cluster", "", "g c", link("/cluster")},
-	{"access", "Access", "", "g a", link("/access")},
+	{Icon: "overview", Text: "Overview", Keys: "g o", Link: link("")},
+	{Icon: "queues", Text: "Queues", Keys: "g q", Link: link("/queues")},
+	{Icon: "dead-letters", Text: "Dead letters", Keys: "g d", Link: link("/dead-letters")},
+	{Icon: "workers", Text: "Workers", Keys: "g w", Link: link("/workers")},
+	{Icon: "schedule", Text: "Schedules", Keys: "g t", Link: link("/schedules")},
+	{Icon: "sets", Text: "Sets", Keys: "g e", Link: link("/sets")},
+	{Icon: "send", Text: "Send a message", Keys: "g s", Link: link("/send")},
+	{Icon: "usage", Text: "Usage", Keys: "g u", Link: link("/usage")},
+	{Icon: "cluster", Text: "Cluster", Keys: "g c", Link: link("/cluster")},
+	{Icon: "access", Text: "Access", Keys: "g a", Link: link("/access")},
 }
 
 // pageRights has the rights that some of mainPages need, by their icons.
@@ -87,7 +90,10 @@ func search(p *page) (any, error) {
 // result returns a job that findJobs has found. One that has died says so, whatever has become of its dead letter.
 func (m *message) result() result {
 	queue := m.PeekedMessage.Queue
-	r := result{Icon: m.StateName(), Text: "Job " + m.ID() + " in " + queue, Kind: m.StateName()}
+	r := result{Icon: m.StateName(), Text: "Job " + m.ID() + " in " + queue, Kind: m.StateName(), Job: m}
+	if m.Content.UnmarshalVT(m.Message.GetContent()) != nil {
+		m.Content.Reset() // the job's page reports the error
+	}
 	switch {
 	case m.Source != "":
 		r.Icon, r.Kind = "dead", "died in "+m.Source
@@ -96,6 +102,11 @@ func (m *message) result() result {
 	}
 	r.Link = link("/queue/message", "name", queue, "id", m.ID())
 	return r
+}
+
+// IsFailing reports whether the newest error of the job still explains its state.
+func (m *message) IsFailing() bool {
+	return len(m.Failures) > 0 && m.State != fsmpb.MessageState_DONE && !m.HasRecovered()
 }
 
 func (p *page) limitsOfSearch(text string, jobs int) (notes []string) {

@@ -75,8 +75,11 @@ func (p *page) searchMatches(d *searchPage, condition, words string) error {
 	d.Matches, d.Results = m, slices.Concat(d.Results, []result{m.summary(p, words)}, schedules)
 	for _, job := range m.jobs {
 		row := job.result()
-		remark := clip(80, cmp.Or(job.Remark(), job.Reason().Kind))
-		row.Kind = strings.TrimSuffix(job.StateName()+", "+remark, ", ")
+		remark := job.Remark()
+		if job.IsFailing() {
+			remark = cmp.Or(remark, job.Failure().Headline)
+		}
+		row.Kind = strings.TrimSuffix(job.StateName()+", "+clip(80, remark), ", ")
 		d.Results = append(d.Results, row)
 	}
 	d.Notes = []string{"A finished job is found only while it is kept. The search leaves out queues that you may not read."}
