@@ -47,3 +47,21 @@ func TestRowsOfASearchDescribeTheirJobs(t *testing.T) {
 	a.openPage("/search?q=group:c17").says("Job 1 in q done sent ").omits("ValueError")
 	a.openPage("/search?q=o-1").says("Job 1 in q done sent ", "key o-1")
 }
+
+func TestASetSaysWhereItsDeadJobsAre(t *testing.T) {
+	a := newQueueAPI(t, "")
+	a.must("POST", "/v1/queues", `{"name":"letters"}`)
+	a.must("POST", "/v1/queues", `{"name":"ship","dead_letter_queue":"letters"}`)
+	a.must("POST", "/v1/sets", `{"name":"s","queue":"q"}`)
+	for _, queue := range []string{"q", "ship", "ship"} {
+		a.sendTo(queue, `,"Set":"s"`)
+		a.failNext(queue, "down")
+	}
+	page := a.openPage("/set?name=s").says("Dead 3", "1 dead letter in q", "2 dead letters in letters").omits("does not find")
+	page.follow("Review 2").says("2 of 2")
+	page.follow("Review 1").says("down in q")
+
+	a.shows(a.action("letters", "ReturnMessage", `"MessageId":"2"`), `{}`)
+	a.finishJob("ship", handle(t, a.action("ship", "ReceiveMessage", `"Worker":"w"`)), "")
+	a.openPage("/set?name=s").says("Dead 3", "1 dead letter in letters", "counts 1 job as dead that this page does not find")
+}

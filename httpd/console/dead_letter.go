@@ -162,6 +162,15 @@ func (p *page) queuesWithDead(name string) []*queue {
 	})
 }
 
+// DeadLetterQueues returns the queues to which the dead jobs of others move, unless they are empty.
+func (p *page) DeadLetterQueues() []*queue {
+	isTarget := map[string]bool{}
+	for _, q := range p.Queues {
+		isTarget[q.Settings.GetDeadLetterQueue()] = true
+	}
+	return p.queuesWith(func(q *queue) bool { return isTarget[q.Name] && q.Length() > 0 })
+}
+
 func deadLetters(p *page) (any, error) {
 	f, err := filterOf(p.Conditions(), p.Now)
 	if err != nil {

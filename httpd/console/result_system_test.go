@@ -102,7 +102,7 @@ func sealedSet(b *browser) {
 	b.until("Math.round(10 * $('.parts .done').offsetWidth / $('.parts').offsetWidth) == 6")
 	b.click("import-17")
 	b.sees("Done 6 Dead 1 Cancelled 0 Expired 0 Open 3")
-	b.click("Review its dead letters")
+	b.click("Review 1 dead letter")
 	b.sees("bad_row")
 	b.until("!$('main').innerText.includes('timeout_of_bank')")
 	b.open("/set?name=import-17")

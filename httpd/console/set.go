@@ -16,7 +16,8 @@ import (
 // set is a set of jobs. Users see it if they have the right send on its queue.
 type set struct {
 	*fsmpb.Set
-	Problem string // why it cannot send its message
+	Problem string   // why it cannot send its message
+	Deaths  []deaths // only on the page of the set
 }
 
 func (p *page) newSet(rec *fsmpb.Set) set {
@@ -116,8 +117,52 @@ func oneSet(p *page) (any, error) {
 	s, err := p.setNamed(p.Query.Get("name"))
 	if err == nil {
 		p.Title = s.Name
+		s.Deaths, err = p.deathsOf(s)
 	}
 	return s, err
+}
+
+// deaths is the members of a set that have died, and that one queue still has.
+type deaths struct {
+	Queue, Link string
+	Count       int
+	IsExact     bool
+}
+
+// deathsOf finds the members that are dead now, or in a dead-letter queue. The set's own count can be
+// higher, because it forgets no member that has left it or has outlived it.
+func (p *page) deathsOf(s set) (all []deaths, err error) {
+	if s.Dead == 0 {
+		return nil, nil
+	}
+	letters := p.DeadLetterQueues()
+	queues := p.queuesWith(func(q *queue) bool {
+		return (q.Dead > 0 || slices.Contains(letters, q)) && p.Lacks("receive", q.Name) == ""
+	})
+	for _, q := range first(maxDeadQueues, queues) {
+		f, to := &fsmpb.MessageFilter{Set: s.Name}, q.Link("", "q", "set:"+s.Name)
+		if !slices.Contains(letters, q) {
+			f.State, to = fsmpb.MessageState_DEAD.Enum(), link("/dead-letters", "q", "set:"+s.Name, "q", "queue:"+q.Name)
+		}
+		found, more, err := q.peek(f, nil, queryItems)
+		if err != nil {
+			return nil, err
+		}
+		found = slices.DeleteFunc(found, func(m *message) bool { return m.State != fsmpb.MessageState_DEAD && m.Source == "" })
+		if len(found) > 0 {
+			all = append(all, deaths{q.Name, to, len(found), more == nil})
+		}
+	}
+	return all, nil
+}
+
+// OtherDeaths returns how many of the members that have died are not among Deaths.
+func (s set) OtherDeaths() uint64 {
+	left := s.Dead
+	for _, d := range s.Deaths {
+		left -= min(left, uint64(d.Count))
+	}
+	return left
 }
 
 func sealSet(a *action) error {
