@@ -65,3 +65,17 @@ func TestASetSaysWhereItsDeadJobsAre(t *testing.T) {
 	a.finishJob("ship", handle(t, a.action("ship", "ReceiveMessage", `"Worker":"w"`)), "")
 	a.openPage("/set?name=s").says("Dead 3", "1 dead letter in letters", "counts 1 job as dead that this page does not find")
 }
+
+func TestAJourneyHasOneCountOfAttempts(t *testing.T) {
+	a := newQueueAPI(t, `,"keep_finished":600`)
+	id := a.sendTo("q", "")
+	run := func(action, fields string) {
+		receipt := handle(t, a.action("q", "ReceiveMessage", `"Worker":"w"`))
+		a.shows(a.action("q", action, `"ReceiptHandle":%q,"Output":{"Offset":0,"Text":"compiling"}%s`, receipt, fields), `{}`)
+	}
+	run("ReturnMessage", `,"Error":"down","Dead":true`)
+	a.pass(time.Second)
+	a.shows(a.action("q", "ReturnMessage", `"MessageId":%q`, id), `{}`)
+	run("DeleteMessage", "")
+	a.openPage("/queue/message?name=q&id="+id).says("Done after 1 attempt since its restart.", "new attempt").omits("ttempt 2")
+}

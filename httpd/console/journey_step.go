@@ -54,6 +54,9 @@ func (m *message) earlier() int {
 	return known - int(m.Attempts)
 }
 
+// CountsAnew reports whether a retry or a move has set the job's attempts to 0.
+func (m *message) CountsAnew() bool { return m.earlier() > 0 && !m.HasSteps() }
+
 // deathOf finds the failure after which a job has moved to its dead-letter queue. It returns nil for other jobs.
 func (p *page) deathOf(m *message) *death {
 	if m.Source == "" {

@@ -37,8 +37,8 @@ func (m *message) readOutput() ([]outputPart, error) {
 		}
 		for _, c := range found.GetPeek().Output {
 			var remarks []string
-			if c.Attempt != attempt {
-				remarks = append(remarks, fmt.Sprint("attempt ", c.Attempt))
+			if c.Attempt != attempt && len(parts) > 0 { // without a number, because only output counts on after a retry
+				remarks = append(remarks, "new attempt")
 			}
 			if missing := c.End - uint64(len(c.Text)) - position; missing > 0 {
 				remarks = append(remarks, count(missing, "byte")+" missing")
