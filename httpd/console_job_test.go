@@ -79,3 +79,15 @@ func TestAJourneyHasOneCountOfAttempts(t *testing.T) {
 	run("DeleteMessage", "")
 	a.openPage("/queue/message?name=q&id="+id).says("Done after 1 attempt since its restart.", "new attempt").omits("ttempt 2")
 }
+
+func TestAQueueLeadsToItsDeadLetterQueue(t *testing.T) {
+	a := newQueueAPI(t, "")
+	a.must("POST", "/v1/queues", `{"name":"ship","dead_letter_queue":"q"}`)
+	a.sendTo("ship", "")
+	a.failNext("ship", "no_carrier")
+	a.openPage("/queue?name=ship").says("Jobs that die move to q , which has 1 job").follow("q<").says("no_carrier")
+	for _, address := range []string{"/queue?name=ship", "/queue?name=ship&q=dead", "/dead-letters"} {
+		a.openPage(address).says("Show 1 job in q").omits("No messages").omits("No dead letters")
+	}
+	a.as(a.user("bob", "manage ship"), func() { a.openPage("/queue?name=ship").omits("1 job") })
+}

@@ -171,6 +171,17 @@ func (p *page) DeadLetterQueues() []*queue {
 	return p.queuesWith(func(q *queue) bool { return isTarget[q.Name] && q.Length() > 0 })
 }
 
+// LettersInstead returns the dead-letter queue of the page's queue, if it has jobs and an empty list
+// could be taken to mean that nothing has failed. Otherwise it returns none.
+func (p *page) LettersInstead() []*queue {
+	f, err := filterOf(p.Conditions(), p.Now)
+	if err != nil || len(p.Conditions()) > 0 && f.query.GetState() != fsmpb.MessageState_DEAD {
+		return nil
+	}
+	name := p.Queue.Settings.GetDeadLetterQueue()
+	return p.queuesWith(func(q *queue) bool { return q.Name == name && q.Length() > 0 })
+}
+
 func deadLetters(p *page) (any, error) {
 	f, err := filterOf(p.Conditions(), p.Now)
 	if err != nil {
