@@ -180,10 +180,12 @@ func (c *Client) Cancel(ctx context.Context, queue string, m Ref) error {
 type CancelOptions struct {
 	Force       bool // drop held compensations, instead of failing with CodeCompensationsHeld
 	KeepSignals bool // start a new job for the unread messages from IfExistsSignal
+	Ended       bool // erase the job if it is finished already; needs the right manage
 }
 
 // CancelWith is Cancel with options.
 func (c *Client) CancelWith(ctx context.Context, queue string, m Ref, o CancelOptions) error {
+	m.ended = m.ended || o.Ended
 	e, err := m.entry()
 	if err != nil {
 		return err

@@ -57,9 +57,9 @@ func resultOf(c *fsmpb.DeleteMessage, i int) string {
 }
 
 // deleteMessage deletes a message by its latest receipt, its ID or its key. The lease may have expired,
-// and the message may be dead. A key for ended jobs also removes a kept one. c can be nil.
+// and the message may be dead. An ID or key for ended jobs also removes a kept one. c can be nil.
 func (s *state) deleteMessage(q *queue, r *fsmpb.Receipt, result string, c *fsmpb.DeleteMessage) *fsmpb.Error {
-	given, ended := r, r.GetEnded() && jobid.IsKey(r)
+	given, ended := r, r.GetEnded() && (jobid.IsKey(r) || jobid.IsID(r) && s.hasLevel(EndedIDLevel))
 	r, err := s.withoutKey(q, r)
 	if err != nil {
 		return err

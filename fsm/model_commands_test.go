@@ -293,6 +293,7 @@ func (s *speaker) some(t *rapid.T) (receipts []*fsmpb.Receipt) {
 		r := latest(t, "receipt", s.receipts)
 		if draw(t, "by ID", 0, 2) == 0 {
 			r = &fsmpb.Receipt{Number: r.Number + uint64(draw(t, "after", 0, 3))}
+			r.Ended = r.Number%3 == 0
 		} else if rapid.Bool().Draw(t, "lenient") {
 			r = &fsmpb.Receipt{Queue: r.Queue, Number: r.Number, Delivery: r.Delivery, Lenient: true}
 		}

@@ -337,7 +337,7 @@ func (m *model) deleteAll(q *modelQueue, c *fsmpb.DeleteMessage) *fsmpb.DeleteRe
 			result = c.Results[i]
 		}
 		x, code := m.named(q, r)
-		if kept := m.keptJob(q, r); kept != nil {
+		if kept := m.keptJob(q, r); kept != nil && !c.Erase {
 			m.removeEarly(q, kept)
 			code = ""
 		}

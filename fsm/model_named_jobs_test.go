@@ -47,9 +47,10 @@ func (m *model) nameIn(q *modelQueue, x *modelMessage) string {
 	return q.inGroup(x.group, x.key)
 }
 
-// keptJob returns the finished job that a delete by key removes, or nil.
+// keptJob returns the finished job that a delete by key or ID removes, or nil.
 func (m *model) keptJob(q *modelQueue, r *fsmpb.Receipt) *modelMessage {
-	if !r.Ended || r.Key == "" {
+	isID := r.Number != 0 && r.Delivery == 0 && m.level >= EndedIDLevel
+	if !r.Ended || r.Key == "" && !isID {
 		return nil
 	}
 	id, _ := m.withoutKey(q, r)

@@ -173,7 +173,7 @@ func (s *scenario) named(names []string) (receipts []*fsmpb.Receipt) {
 			continue
 		}
 		if strings.HasPrefix(name, "m") {
-			receipts = append(receipts, &fsmpb.Receipt{Number: s.numberOf(name)})
+			receipts = append(receipts, &fsmpb.Receipt{Number: s.numberOf(name), Ended: ended})
 			continue
 		}
 		n, err := strconv.Atoi(strings.TrimPrefix(name, "r"))

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/fastqueue/fastqueue/fsm"
 )
 
 func TestAJobThatPollsCanBeStopped(t *testing.T) {
@@ -90,4 +92,22 @@ func TestAQueueLeadsToItsDeadLetterQueue(t *testing.T) {
 		a.openPage(address).says("Show 1 job in q").omits("No messages").omits("No dead letters")
 	}
 	a.as(a.user("bob", "manage ship"), func() { a.openPage("/queue?name=ship").omits("1 job") })
+}
+
+func TestOneFinishedJobCanBeErased(t *testing.T) {
+	for level, says := range map[uint32]string{fsm.MinLevel: "has finished its upgrade", fsm.MaxLevel: "1 message is deleted"} {
+		a := newStateAPIAt(t, Config{}, level)
+		a.must("POST", "/v1/queues", `{"name":"q","keep_finished":600}`)
+		for range 3 {
+			a.sendTo("q", "")
+			a.finishJob("q", handle(t, a.action("q", "ReceiveMessage", `"Worker":"w"`)), "")
+		}
+		a.expectError(a.action("q", "DeleteMessage", `"MessageId":"1"`), 404, "message_not_found")
+		a.openPage("/queue/message?name=q&id=1").pressButton("delete").confirm().says(says)
+		list := a.openPage("/queue?name=q&q=finished")
+		list.pressButton("delete", list.checkboxes()[:2]...).confirm().says(says)
+		if level == fsm.MaxLevel {
+			a.shows(a.do("GET", "/v1/queues/q", ""), `{"finished":1}`)
+		}
+	}
 }

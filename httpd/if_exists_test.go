@@ -100,7 +100,7 @@ func TestEndedFindsADeadJob(t *testing.T) {
 	a.shows(a.action("q", "ReturnMessage", `"ReceiptHandle":%q,"Dead":true`, h), `{"State":"dead"}`)
 	a.rejectsWith(a.action("q", "PeekMessage", key), 404, errcode.MessageNotFound, "With Ended")
 	a.showsJob(a.action("q", "PeekMessage", ended), `"State":"dead"`)
-	for _, action := range []string{"PeekMessage", "DeleteMessage", "ReturnMessage"} {
+	for _, action := range []string{"PeekMessage", "ReturnMessage"} {
 		a.rejectsWith(a.action("q", action, `"MessageId":%q,"Ended":true`, id), 400, errcode.Invalid, "Ended must be given only with")
 	}
 	a.as(a.keyWith("send q", "receive q"), func() {

@@ -4187,6 +4187,7 @@ components:
       type: boolean
       description: |
         With `true`, the `MessageDeduplicationId` also finds a dead or kept job. A delete then needs the right `manage`.
+        A delete also takes it with a `MessageId`. It erases a finished job for good.
     IfVersion:
       type: string
       description: |

@@ -76,6 +76,10 @@ func (f fieldTest) actionsWithAVersion() {
 	cancelled := version()
 	f.out("rerun", f.name, id, cancelled)
 	f.wantFailure(cli.ExitConflict, "has moved on", "rerun", f.name, id, cancelled)
+
+	f.wantFailure(cli.ExitConflict, "has moved on", "delete", f.name, id, "--ended", cancelled)
+	f.out("delete", f.name, id, "--ended", version())
+	f.wantFailure(cli.ExitNotFound, "", "peek", f.name, id)
 }
 
 // lateAnswer is the input of a user who answers after something has happened.

@@ -165,6 +165,16 @@ var dialogJourneys = []struct {
 		w.open(w.journey())
 		w.sees("The message has left")
 	}},
+	{"erase one finished job", func(w *operators) {
+		w.done()
+		w.done()
+		w.open(w.journey())
+		w.click("Delete", "Delete 1 message")
+		w.sees("The message has left")
+		w.open(w.list() + "&q=finished")
+		w.click(selectAll, "Delete 1", "Delete 1 message")
+		w.sees("No finished jobs")
+	}},
 	{"retry a dead letter", func(w *operators) {
 		letters := w.orders + ".failed"
 		w.queue(letters, 0)

@@ -94,7 +94,7 @@ func (m *message) Link() string { return m.Queue.Link("/message", "id", m.ID()) 
 // StateName returns delayed, ready, leased, dead, done, cancelled or expired.
 func (m *message) StateName() string { return strings.ToLower(m.State.String()) }
 
-// IsFinished reports whether the job is done, cancelled or expired. Nobody can return or delete it.
+// IsFinished reports whether the job is done, cancelled or expired.
 func (m *message) IsFinished() bool { return isFinished(m.State) }
 
 // IsReplaced reports whether a newer job with the same key has cancelled this one.

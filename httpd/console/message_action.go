@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/fsm/query"
@@ -64,6 +65,12 @@ func changeMessages(a *action) error {
 	case "delete":
 		c = change{"DeleteMessage", object{}, []string{"delete", q.Name}, "from " + q.Name, "deleted from " + q.Name}
 		a.Text, a.Cancel, a.Danger = a.aboutDelete(q), "Keep them", true
+		if a.erases() {
+			if a.page.Cluster.Level < fsm.EndedIDLevel {
+				return invalid(`Until the cluster has finished its upgrade, filter the tab "Finished" and choose "Delete jobs".`)
+			}
+			c.fields["Ended"], c.command = true, append(c.command, "--ended")
+		}
 	}
 	if a.Kind == "retry" || a.Kind == "redo" {
 		c.adaptRetry(a, q)
@@ -84,10 +91,10 @@ func changeMessages(a *action) error {
 
 // aboutDelete says whether a delete erases the messages.
 func (a *action) aboutDelete(q *queue) string {
-	const stays = " as cancelled, with its body. To erase it, delete it again in the tab \"Finished\"."
+	const stays = " as cancelled, with its body. To erase it, delete it again."
 	f, err := filterOf(a.in["q"], a.page.Now)
 	switch {
-	case err == nil && isFinished(f.query.GetState()):
+	case a.erases(), err == nil && isFinished(f.query.GetState()):
 		return "This erases the bodies, steps and results of these jobs for good, and frees their keys."
 	case q.Settings.GetKeepFinishedS() > 0:
 		return "This queue keeps finished jobs, so a deleted job stays" + stays

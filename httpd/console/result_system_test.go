@@ -48,7 +48,7 @@ func keptJob(b *browser) {
 	b.sees("Progress 3 of 8 sizes")
 	b.must(b.api.DeleteWithResult(b.Context(), "resize", job.ReceiptHandle, `{"url":"/img/a-640.png","sizes":8}`))
 	b.sees("Done after 1 attempt.", "kept until", "received by resizer-1", `"url": "/img/a-640.png"`)
-	b.until("!$('[value^=retry], [value^=delete], #progress')")
+	b.until("!$('[value^=retry], #progress')")
 	b.open("/search?q=" + job.MessageID)
 	b.sees("in resize done")
 }
@@ -72,7 +72,7 @@ func finishedJobs(b *browser) {
 	b.eval("document.activeElement.blur()")
 	b.press("j", "\r")
 	b.sees("Kept until", "Download the whole result")
-	b.until("!$('[value^=retry], .pick')")
+	b.until("!$('[value^=retry]')")
 	b.check(b.eval("(await fetch($('.peek [data-file]').href)).text()") == long, "the download is not the result")
 }
 

@@ -39,7 +39,7 @@ func (a *action) shownJob(q *queue, ref string) (*message, error) {
 	if err != nil {
 		return nil, err
 	}
-	if m == nil || m.MovedTo() != "" || m.IsFinished() != (a.Kind == "rerun") {
+	if m == nil || m.MovedTo() != "" || m.IsFinished() != (a.Kind == "rerun" || a.erases()) {
 		return m, invalid(movedOn(m))
 	}
 	allowsNewSteps := a.Kind == "signal" || a.Kind == "stop-job"
@@ -62,6 +62,9 @@ func (a *action) shownJob(q *queue, ref string) (*message, error) {
 func (a *action) isPlainStop() bool {
 	return a.Kind == "stop" || a.Kind == "stop-job" && !a.in.Has("force")
 }
+
+// erases reports whether the action deletes finished jobs that the user has picked.
+func (a *action) erases() bool { return a.Kind == "delete" && a.in.Has("ended") }
 
 // discards reports whether the action deletes or stops a selection.
 func (a *action) discards() bool { return a.Kind == "delete" || a.Kind == "stop" }

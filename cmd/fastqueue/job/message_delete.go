@@ -32,8 +32,8 @@ func NewDeleteCommand() *cobra.Command {
 
 Operators name messages by the IDs that "fastqueue peek" prints. This works in every state, and a worker that holds such a message
 loses its lease. Workers use the receipt handles that "fastqueue receive" prints. Producers can cancel a job by its --key, and need
-only the right to send. With --ended, they need the right to manage the queue. To let a job with steps clean up, use
-"fastqueue stop" instead.
+only the right to send. With --ended, a key or an ID also erases a finished job, which needs the right to manage the queue.
+To let a job with steps clean up, use "fastqueue stop" instead.
 
 Without messages, filters such as --state and --error select them, as in "fastqueue peek". The command counts them and asks for
 confirmation. The cluster then deletes them as a task, without those that have come to match since the question.
@@ -45,7 +45,7 @@ The exit code is 3, or 7 if it deleted some of the messages.`,
   fastqueue delete reminders --key order-4711
   fastqueue delete jobs --state dead --sent-before 720h`,
 		Args:    cobra.MinimumNArgs(1),
-		PreRunE: func(c *cobra.Command, args []string) error { return cli.Usage(o.parse(c.Flags(), args[1:], "")) },
+		PreRunE: func(c *cobra.Command, args []string) error { return cli.Usage(o.parse(c.Flags(), args[1:], "ended")) },
 	}, nil, o.deleteMessages)
 	o.add(c.Flags())
 	c.Flags().BoolVar(&o.cancel.Force, "force", false,
@@ -62,6 +62,7 @@ func (o *deleteOptions) deleteMessages(c *cobra.Command, api *client.Client, arg
 	if len(names) == 0 {
 		return o.deleteAll(c, api, queue)
 	}
+	o.cancel.Ended = o.ended
 	results := forEach(c.Context(), messages, func(ctx context.Context, m client.Ref) client.EntryResult {
 		return client.EntryResult{Err: api.CancelWith(ctx, queue, m, o.cancel)}
 	})

@@ -165,7 +165,8 @@ func (o *keyFlag) add(f *pflag.FlagSet) {
 // check reports whether the command line names messages. Then flags that select many of them are errors, except for shared.
 func (o *keyFlag) check(f *pflag.FlagSet, arguments []string, shared string) (named bool, err error) {
 	hasKey := f.Changed("key")
-	if !hasKey && cli.IsTyped(f.Lookup("ended")) {
+	takesEnded := hasKey || shared == "ended" && len(arguments) > 0
+	if !takesEnded && cli.IsTyped(f.Lookup("ended")) {
 		return false, errors.New("--ended has no effect without --key: IDs and --state find such jobs without it")
 	}
 	if !hasKey && len(arguments) == 0 {

@@ -15,7 +15,7 @@ type MessageName struct {
 	MessageID string `json:"MessageId"`
 	Key       string `json:"MessageDeduplicationId"`
 	Group     string `json:"MessageGroupId"`    // of the key, if keys belong to groups
-	Ended     bool   `json:"Ended,case:strict"` // the key also finds a dead or kept job
+	Ended     bool   `json:"Ended,case:strict"` // the key also finds a dead or kept job. A delete also takes it with an ID
 
 	Version string `json:"IfVersion,case:strict"` // the job must still have it
 }
@@ -34,7 +34,7 @@ func (m MessageName) Check(field func(name string) string) error {
 	case m.Group != "" && m.Key == "":
 		return apierror.Invalid(field("MessageGroupId"), "be given only with MessageDeduplicationId")
 	case m.Ended && m.Key == "":
-		return apierror.Invalid(field("Ended"), "be given only with MessageDeduplicationId")
+		return apierror.Invalid(field("Ended"), "be given only with MessageDeduplicationId, or with the MessageId of a delete")
 	case m.Version != "" && (m.Handle != "" || !input.IsLabel(m.Version, maxVersionBytes)):
 		return apierror.Invalid(field("IfVersion"), "be the Version that a peek has shown, and not be given with ReceiptHandle")
 	case m.MessageID != "":
@@ -47,6 +47,12 @@ func (m MessageName) Check(field func(name string) string) error {
 		return apierror.Invalid(field("ReceiptHandle"), "be given, or instead MessageId or MessageDeduplicationId")
 	}
 	return nil
+}
+
+// CheckDelete is Check for a delete, which removes a finished job if its ID comes with Ended.
+func (m MessageName) CheckDelete(field func(name string) string) error {
+	m.Ended = m.Ended && m.MessageID == ""
+	return m.Check(field)
 }
 
 func CheckMessageID(field, id string) error {

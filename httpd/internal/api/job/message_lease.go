@@ -142,7 +142,7 @@ func (h *Handlers) DeleteMessage(ctx context.Context, r *api.Request) (any, erro
 		task.Cancel = cancel
 		return h.startTask(ctx, r, task)
 	}
-	if err := in.Check(func(name string) string { return name }); err != nil {
+	if err := in.CheckDelete(func(name string) string { return name }); err != nil {
 		return nil, err
 	}
 	if len(in.Send) > 0 {
@@ -300,6 +300,7 @@ func (h *Handlers) named(ctx context.Context, names []wire.MessageName) ([]*fsmp
 		switch {
 		case m.MessageID != "":
 			receipts[i].Number, _ = jobid.Parse(m.MessageID)
+			receipts[i].Ended = m.Ended
 		case m.Key != "":
 			receipts[i].Key, receipts[i].Group, receipts[i].Ended = m.Key, m.Group, m.Ended
 		}
