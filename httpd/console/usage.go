@@ -51,24 +51,27 @@ func (p *page) storage() (all storage, err error) {
 	return all, nil
 }
 
-// team is the queues whose names have the same first word, such as "ads.".
+// team is the queues whose names are the same up to their first dot, such as "ads.". Names without a dot have no prefix.
 type team struct {
 	Prefix string
 	Queues int
 	Bytes  int64
 }
 
-// Teams returns the largest ones that have several queues.
+// Teams returns the largest ones, or none if no name has a prefix.
 func (s storage) Teams() []team {
 	byPrefix := map[string]team{}
 	for _, q := range s.Largest {
-		prefix := q.Name[:strings.IndexAny(q.Name, ".-_")+1]
+		prefix := q.Name[:strings.Index(q.Name, ".")+1]
 		byPrefix[prefix] = team{prefix, byPrefix[prefix].Queues + 1, byPrefix[prefix].Bytes + q.Bytes()}
 	}
 	teams := slices.SortedFunc(maps.Values(byPrefix), func(a, b team) int {
 		return cmp.Or(cmp.Compare(b.Bytes, a.Bytes), cmp.Compare(a.Prefix, b.Prefix))
 	})
-	return first(usageRows, slices.DeleteFunc(teams, func(t team) bool { return t.Prefix == "" || t.Queues == 1 }))
+	if len(teams) == 1 && teams[0].Prefix == "" {
+		return nil
+	}
+	return first(usageRows, teams)
 }
 
 // fullQuotaOf returns the prefix of a queue's quota if that rejects sends. The longest prefix applies.

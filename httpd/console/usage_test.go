@@ -85,3 +85,13 @@ func TestPagesShowSizes(t *testing.T) {
 		}
 	}
 }
+
+func TestLargestPrefixesLeaveNothingOut(t *testing.T) {
+	var s storage
+	for name, bytes := range map[string]int64{"webhooks.send": 89, "team-red.a": 3, "team-red.b": 2, "team-blue.a": 4, "mail": 1} {
+		s.Largest = append(s.Largest, &queue{QueueInfo: &fsmpb.QueueInfo{Name: name, OpenBytes: bytes}})
+	}
+	if got, want := fmt.Sprint(s.Teams()), "[{webhooks. 1 89} {team-red. 2 5} {team-blue. 1 4} { 1 1}]"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
