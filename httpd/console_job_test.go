@@ -111,3 +111,14 @@ func TestOneFinishedJobCanBeErased(t *testing.T) {
 		}
 	}
 }
+
+func TestEscapedTextIsFoundAndDeleted(t *testing.T) {
+	a := newQueueAPI(t, "")
+	for _, body := range []string{`{"name": "M\u00fcller"}`, `{"name": "M\u00f6ller"}`} {
+		a.shows(a.action("q", "SendMessage", `"MessageBody":%q`, body), `{}`)
+	}
+	a.openPage("/queue?name=q&q=Müller").says("1 of 2")
+	a.shows(a.action("q", "DeleteMessage", `"Filter":{"Text":"Müller"}`), `{}`)
+	a.finishBulkOperations()
+	a.openPage("/queue?name=q&q=Möller").says("1 of 1")
+}

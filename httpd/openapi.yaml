@@ -4508,7 +4508,7 @@ components:
             The whole newest error, without its stack trace, and with `*` for each number, ID and quoted value, such as
             `order *: no field "*"`. The console groups dead jobs by this pattern, and shows it in their filter.
         Attributes: {$ref: '#/components/schemas/MessageAttributes'}
-        Text: {type: string, minLength: 1, description: 'A part of the body, with the same upper and lower case.'}
+        Text: {type: string, minLength: 1, description: 'A part of the body, with the same upper and lower case. In a JSON body, it also matches after the escapes are decoded.'}
         MinAttempts: {type: integer, minimum: 1, maximum: 2147483647, description: 'The message has had at least this many attempts.'}
         SentBefore: {type: string, format: date-time, description: 'The message was sent before this time.'}
         SentAfter: {type: string, format: date-time, description: Includes this time.}

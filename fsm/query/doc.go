@@ -9,7 +9,7 @@
 // first (access.go, with the lists of users, API keys and audit records).
 //
 //   - Jobs: peek.go lists them, peek_one.go finds one by its ID or key, peek_error.go matches their
-//     errors, and output.go reads their output. why.go says why a job waits.
+//     errors, peek_text.go their bodies, and output.go reads their output. why.go says why a job waits.
 //   - Searches: search.go merges the queues, and search_source.go reads one. erasure.go lists what
 //     remains of a group, and task.go finds the jobs of a bulk operation.
 //   - Queues: group.go, limiter.go and quota.go describe their limits, and demand.go has the number for

@@ -58,7 +58,7 @@ func (v *View) remnants(by *access.Caller, prefix, group string) (all []*fsmpb.R
 	})
 	lower, upper := store.SchedulesAfter("")
 	v.Scan(lower, upper, func(key, value []byte) bool {
-		if hasTraces(value, [][]byte{codec.AppendText(nil, group)}) {
+		if hasTraces(value, traces{values: [][]byte{codec.AppendText(nil, group)}}) {
 			r := Get(v, key, &fsmpb.Schedule{})
 			isVisible := strings.HasPrefix(r.Queue, prefix) && by.MayOn(fsmpb.Verb_LOOK, r.Queue, r.SelfRegistered)
 			add(isVisible && r.Message.GetGroup() == group, RemnantSchedule, r.Queue, r.Name)

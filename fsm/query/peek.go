@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"google.golang.org/protobuf/proto"
 
@@ -22,8 +21,8 @@ type page struct {
 	v      *View
 	queue  *fsmpb.Queue
 	query  *fsmpb.PeekMessages
-	set    uint64   // see setOfFilter
-	traces [][]byte // see tracesOf
+	set    uint64 // see setOfFilter
+	traces traces
 	result *fsmpb.PeekResult
 
 	withFinished bool // a filter without a state also matches finished jobs
@@ -210,30 +209,37 @@ func (p *page) content(number uint64) *fsmpb.Message {
 	return content
 }
 
-// tracesOf returns bytes that the record of each matching message contains. Looking for them is
-// much faster than decoding. Protobuf stores a string as it is, after its length, and the store
-// returns records whole and decompressed.
-func tracesOf(f *fsmpb.MessageFilter) (traces [][]byte) {
-	if f.GetGroup() != "" {
-		traces = append(traces, codec.AppendText(nil, f.Group))
-	}
-	if f.GetSet() != "" {
-		traces = append(traces, codec.AppendText(nil, f.Set))
-	}
-	for _, a := range f.GetAttributes() {
-		traces = append(traces, codec.AppendText(nil, a.GetStringValue()+string(a.GetBinaryValue())))
-	}
-	if f.GetText() != "" {
-		traces = append(traces, []byte(f.Text))
-	}
-	for _, text := range f.GetMoreTexts() {
-		traces = append(traces, []byte(text))
-	}
-	return traces
+// traces are bytes that the record of each matching message contains. Looking for them is much
+// faster than decoding. Protobuf stores a string as it is, after its length, and the store returns
+// records whole and decompressed.
+type traces struct {
+	values [][]byte
+	texts  [][]byte // a record with a backslash can have them in another spelling
 }
 
-func hasTraces(record []byte, traces [][]byte) bool {
-	return !slices.ContainsFunc(traces, func(t []byte) bool { return !bytes.Contains(record, t) })
+func tracesOf(f *fsmpb.MessageFilter) (t traces) {
+	if f.GetGroup() != "" {
+		t.values = append(t.values, codec.AppendText(nil, f.Group))
+	}
+	if f.GetSet() != "" {
+		t.values = append(t.values, codec.AppendText(nil, f.Set))
+	}
+	for _, a := range f.GetAttributes() {
+		t.values = append(t.values, codec.AppendText(nil, a.GetStringValue()+string(a.GetBinaryValue())))
+	}
+	if f.GetText() != "" {
+		t.texts = append(t.texts, []byte(f.Text))
+	}
+	for _, text := range f.GetMoreTexts() {
+		t.texts = append(t.texts, []byte(text))
+	}
+	return t
+}
+
+func hasTraces(record []byte, t traces) bool {
+	isMissing := func(trace []byte) bool { return !bytes.Contains(record, trace) }
+	return !slices.ContainsFunc(t.values, isMissing) &&
+		(!slices.ContainsFunc(t.texts, isMissing) || bytes.IndexByte(record, '\\') >= 0)
 }
 
 // attempted returns the changing part of a message, and whether it matches the filter.
@@ -292,7 +298,7 @@ func (p *page) matches(m *fsmpb.Message) bool {
 			return false
 		}
 	}
-	isMissing := func(text string) bool { return !strings.Contains(content.Body, text) }
+	isMissing := func(text string) bool { return !hasText(content.Body, text) }
 	return !isMissing(f.GetText()) && !slices.ContainsFunc(f.GetMoreTexts(), isMissing)
 }
 

@@ -1,20 +1,18 @@
 package console
 
 import (
-	"fmt"
 	"net/url"
 	"regexp"
 	"slices"
 	"strings"
 	"unicode"
-	"unicode/utf16"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
-// Pages indent JSON, but a filter compares with the stored body, whose spaces and escapes depend
-// on the producer. A filter can delete, so it keeps that meaning, and a list links to the filters
-// for other spellings instead.
+// Pages indent JSON, but a filter compares with the stored body, whose spaces depend on the
+// producer. A filter can delete, so it keeps that meaning, and a list links to the filters for other
+// spellings instead.
 
 // beginsInString matches a part of JSON whose first quote closes a string, and plain text.
 var beginsInString = regexp.MustCompile(`^[^"]*"\s*([:,}\]]|$)|^[^"\[{]*[\pL:][^"]*$`)
@@ -58,15 +56,9 @@ func (p *page) mayMatch(conditions []string) bool {
 	})
 }
 
-// spellingsOf returns a part of JSON as common encoders write it: compact or with single spaces,
-// and with the escapes of Python, those of Go, or none.
-func spellingsOf(text string) (all []string) {
-	isBeyondASCII := func(r rune) bool { return r > unicode.MaxASCII }
-	isHTML := func(r rune) bool { return strings.ContainsRune("<>&", r) }
-	for _, gap := range []string{"", " "} {
-		spaced := respaced(text, gap)
-		all = append(all, spaced, escaped(spaced, isBeyondASCII), escaped(spaced, isHTML))
-	}
+// spellingsOf returns a part of JSON as common encoders write it: compact or with single spaces.
+func spellingsOf(text string) []string {
+	all := []string{respaced(text, ""), respaced(text, " ")}
 	slices.Sort(all)
 	return slices.DeleteFunc(slices.Compact(all), func(one string) bool { return one == "" })
 }
@@ -89,18 +81,4 @@ func respaced(text, gap string) string {
 		}
 	}
 	return strings.TrimSpace(out.String())
-}
-
-func escaped(text string, needsEscape func(rune) bool) string {
-	var out strings.Builder
-	for _, r := range text {
-		if !needsEscape(r) {
-			out.WriteRune(r)
-			continue
-		}
-		for _, unit := range utf16.AppendRune(nil, r) {
-			fmt.Fprintf(&out, `\u%04x`, unit)
-		}
-	}
-	return out.String()
 }

@@ -32,7 +32,7 @@ func TestSpellings(t *testing.T) {
 		`timeout: no luck, again`: `timeout: no luck, again`,
 		`name": "A, B`:            `name": "A, B|name":"A, B`,
 		`"a":"x y"`:               `"a": "x y"|"a":"x y"`,
-		`Zoë & 😀`:                 `Zo\u00eb & \ud83d\ude00|Zoë & 😀|Zoë \u0026 😀`,
+		`Zoë & 😀`:                 `Zoë & 😀`,
 		` `:                       ``,
 	} {
 		if got := strings.Join(spellingsOf(text), "|"); got != want {
