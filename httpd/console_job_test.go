@@ -2,6 +2,7 @@ package httpd
 
 import (
 	"fmt"
+	"net/url"
 	"testing"
 	"time"
 
@@ -121,4 +122,26 @@ func TestEscapedTextIsFoundAndDeleted(t *testing.T) {
 	a.shows(a.action("q", "DeleteMessage", `"Filter":{"Text":"Müller"}`), `{}`)
 	a.finishBulkOperations()
 	a.openPage("/queue?name=q&q=Möller").says("1 of 1")
+}
+
+func TestTheSearchTakesTheConditionsOfAQueue(t *testing.T) {
+	a := newCustomerAPI(t)
+	const order = `,"MessageGroupId":"c17","MessageAttributes":{"order":"4711"}`
+	a.sendTo("q", order)
+	a.finishJob("q", handle(t, a.action("q", "ReceiveMessage", `"Worker":"w"`)), "")
+	a.sendTo("q", order+`,"MessageDeduplicationId":"o-1"`)
+	a.failNext("q", "card expired")
+	a.sendTo("log", `,"MessageGroupId":"c17"`)
+	for line, want := range map[string]string{
+		"group:c17 done":       "1 job with the group c17 and the state done Job 1 in q",
+		"order=4711 group:c17": "2 jobs with",
+		`order="4711"`:         "2 jobs with order=4711",
+		"error:card expired":   "1 job with any error that begins with card expired Job 2 in q",
+		"group:c17 queue:log":  "1 job with the group c17 and the queue log Job 3 in log",
+		"attempts:many":        "like this: attempts:2",
+	} {
+		a.openPage("/search?q=" + url.QueryEscape(line)).says(want).omits("Erase")
+	}
+	a.openPage("/search?q=group:c17+dead").follow("1<").says("1 of 1", "card expired")
+	a.openPage("/search?q=dead").says("Dead letters")
 }

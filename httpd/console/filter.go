@@ -298,7 +298,11 @@ const stateWords = `delayed|ready|leased|dead|done|cancelled|expired|finished`
 var (
 	typedWord       = regexp.MustCompile(`(?:"(?:[^"\\]|\\.)*"|\S)+\s*`) // quotes keep words together
 	namedCondition  = regexp.MustCompile(`(?i)^(` + strings.Join(conditionNames, "|") + `):\s*(?:"([^"]+)"$|(.*))`)
-	beginsCondition = regexp.MustCompile(`(?i)^(?:[\w.-]+=|(?:` + stateWords + `),?\s*$)`)
+	beginsAttribute = regexp.MustCompile(`^[\w.-]+=`)
+	typedAttribute  = regexp.MustCompile(`^([\w.-]+)\s*=\s*(?:"([^"]+)"$|(.+))`)
+	isStateWord     = regexp.MustCompile(`(?i)^(?:` + stateWords + `),?\s*$`)
+	// After error: or text:, a word such as "expired" is a state only behind a comma or a closing quote.
+	takesStateWords = regexp.MustCompile(`(?i)^(?:error|error-pattern|text):.*[^,"\s]\s+$`)
 	// A state or a name without spaces ends after one word. Other conditions, except texts and errors, end at a comma.
 	isWholeCondition = regexp.MustCompile(`(?i)^(?:(?:` + stateWords + `),?|(?:state|queue|set|attempts):\s*\S+|` +
 		`(?:[\w.-]+=|(?:group|worker|waits-for|age|(?:since-)?(?:after|before)):).*,)\s+$`)
@@ -310,7 +314,8 @@ func splitTyped(line string) (conditions []string) {
 	for _, word := range typedWord.FindAllString(line, -1) {
 		named := namedCondition.FindStringSubmatch(current)
 		lacksValue := named != nil && named[2]+named[3] == ""
-		begins := namedCondition.MatchString(word) || beginsCondition.MatchString(word)
+		isState := isStateWord.MatchString(word) && !takesStateWords.MatchString(current)
+		begins := isState || namedCondition.MatchString(word) || beginsAttribute.MatchString(word)
 		if current != "" && !lacksValue && (begins || isWholeCondition.MatchString(current)) {
 			conditions, current = append(conditions, strings.TrimSuffix(strings.TrimSpace(current), ",")), ""
 		}
@@ -320,6 +325,10 @@ func splitTyped(line string) (conditions []string) {
 	for i, text := range conditions {
 		if named := namedCondition.FindStringSubmatch(text); named != nil {
 			conditions[i] = strings.ToLower(named[1]) + ":" + named[2] + named[3]
+		} else if typed := typedAttribute.FindStringSubmatch(text); typed != nil && typed[1] == "group" { // as in the setting labels
+			conditions[i] = "group:" + typed[2] + typed[3]
+		} else if typed != nil {
+			conditions[i] = typed[1] + "=" + typed[2] + typed[3]
 		}
 	}
 	return conditions

@@ -54,6 +54,9 @@ func TestTypedLinesAreSplitAndTrimmed(t *testing.T) {
 		`error:"link is dead" ready`:            "error:link is dead|ready",
 		`"note": "is dead a=b", "id": 1,`:       `"note": "is dead a=b", "id": 1,`,
 		"dead after:1 hour ago before:today":    "dead|after:1 hour ago|before:today",
+		"error:card expired":                    "error:card expired",
+		"error:card expired, dead":              "error:card expired|dead",
+		`order="4711" group=c17 done`:           "order=4711|group:c17|done",
 		"text:a=b":                              "text:a=b",
 	} {
 		if got := strings.Join(splitTyped(line), "|"); got != want {

@@ -47,8 +47,8 @@ func TestSearchReadsAllPagesAndPutsJobsFirst(t *testing.T) {
 	})
 	p.Queues = []*queue{{QueueInfo: &fsmpb.QueueInfo{Name: "orders"}}}
 	for text, want := range map[string]string{
-		"order":         "[{dead Job 1f in refund died in ship  /console/queue/message?id=1f&name=refund ",
-		"order group:a": "[] [No queue or page has this name, and no job that you may see has exactly this key or ID. A finished job",
+		"order":   "[{dead Job 1f in refund died in ship  /console/queue/message?id=1f&name=refund ",
+		"invoice": "[] [No queue or page has this name, and no job that you may see has exactly this key or ID. A finished job",
 	} {
 		p.Query.Set("q", text)
 		if d, err := search(p); err != nil || !strings.Contains(fmt.Sprint(d), want) {

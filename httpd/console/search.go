@@ -52,9 +52,9 @@ func search(p *page) (any, error) {
 	for _, m := range first(pageRows, jobs) {
 		found = append(found, m.result())
 	}
-	if condition, words := p.searchCondition(); condition != "" {
+	if conditions := p.searchConditions(); conditions != nil {
 		d := &searchPage{Results: found} // a key can look like a condition, too
-		return d, p.searchMatches(d, condition, words)
+		return d, p.searchMatches(d, conditions, wordsOfSearch(conditions))
 	} else if id, ok := strings.CutPrefix(text, "copies:"); ok {
 		return p.searchCopies(id, found)
 	}
@@ -82,7 +82,7 @@ func search(p *page) (any, error) {
 		d.Notes = p.limitsOfSearch(text, len(jobs))
 	}
 	if taskID.MatchString(text) && len(d.Results) == 0 {
-		return d, p.searchMatches(d, "attribute:id="+text, "with this ID")
+		return d, p.searchMatches(d, []string{"attribute:id=" + text}, "with this ID")
 	}
 	return d, nil
 }

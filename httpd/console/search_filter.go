@@ -14,60 +14,80 @@ import (
 // scanQueries is how many queries a page spends on one scan. A link continues an unfinished scan.
 const scanQueries = 30
 
-// matches is a page of the open and finished jobs that meet a condition, in all queues.
+// matches is a page of the open and finished jobs that meet some conditions, in all queues.
 //
 // Its address has the cursor in the parameter "after", and the number of jobs on earlier pages in
 // "skipped". While a scan has not filled the page, "found" has the IDs of its jobs so far.
 type matches struct {
-	Condition, Group string
-	Counts           map[string]map[string]uint64 // by queue and state
-	Continue, Next   string                       // links to the rest of this page, and to the next one
-	IsCostly         bool                         // live updates would repeat a long scan
+	Conditions     []string
+	Group          string                       // if that is the only condition
+	Counts         map[string]map[string]uint64 // by queue and state
+	Continue, Next string                       // links to the rest of this page, and to the next one
+	IsCostly       bool                         // live updates would repeat a long scan
 
+	queue   string // the only one to search; empty: all
 	jobs    []*message
 	IsExact bool // Counts has all jobs
 }
 
-// searchLink returns the address of a search. Spaces around a typed value do not count, but here they do.
+// searchLink returns the address of a search for one condition. A value that a typed line would
+// split or trim stays whole.
 func searchLink(name, separator, value string) string {
-	if value != strings.TrimSpace(value) {
-		return link("/search", "q", name+separator+value, "exact", "yes")
+	condition := name + separator + value
+	if !slices.Equal(splitTyped(condition), []string{condition}) {
+		return link("/search", "q", condition, "exact", "yes")
 	}
-	return link("/search", "q", name+separator+value)
+	return link("/search", "q", condition)
 }
 
-// searchCondition returns the condition for a text such as "group:c17", "set:import" or
-// "order=4711", and the words that name it. Both are empty for other texts.
-func (p *page) searchCondition() (condition, words string) {
-	trim := strings.TrimSpace
-	if p.Query.Has("exact") {
-		trim = func(text string) string { return text }
+// searchConditions reads the text of a search like the filter of a queue. It returns nothing if the
+// text has only plain words, because those name a key, an ID, a queue or a page.
+func (p *page) searchConditions() []string {
+	conditions := []string{p.Query.Get("q")}
+	if !p.Query.Has("exact") {
+		conditions = splitTyped(conditions[0])
 	}
-	name, value := parseCondition(trim(p.Query.Get("q")))
-	attribute, wanted, _ := strings.Cut(value, "=")
-	switch {
-	case name == "group" || name == "set":
-		return name + ":" + trim(value), "of " + trim(value)
-	case name != "attribute" || wanted == "":
-		return "", ""
-	case attribute == "group": // as in the setting labels
-		return "group:" + trim(wanted), "of " + trim(wanted)
+	isExplicit := func(text string) bool {
+		name, value := parseCondition(text)
+		attribute, wanted, _ := strings.Cut(value, "=")
+		return value != text || name == "attribute" && attribute != "" && wanted != ""
 	}
-	value = trim(attribute) + "=" + trim(wanted)
-	return "attribute:" + value, "with " + value
+	if !slices.ContainsFunc(conditions, isExplicit) {
+		return nil
+	}
+	return conditions
 }
 
-// searchMatches adds to d a summary, the schedules of a group, and the jobs that meet a condition.
-func (p *page) searchMatches(d *searchPage, condition, words string) error {
+// wordsOfSearch completes "3 jobs" for some conditions.
+func wordsOfSearch(conditions []string) string {
+	switch name, value := parseCondition(conditions[0]); {
+	case len(conditions) == 1 && (name == "group" || name == "set"):
+		return "of " + value
+	case len(conditions) == 1 && name == "attribute":
+		return "with " + value
+	}
+	return "with " + inWords(conditions)
+}
+
+// searchMatches adds to d a summary, the schedules of a group, and the jobs that meet all conditions.
+func (p *page) searchMatches(d *searchPage, conditions []string, words string) error {
 	if why := p.Lacks("receive", ""); why != "" {
 		d.Notes = []string{"You may not search for jobs " + words + ". " + why}
 		return nil
 	}
-	f, err := filterOf([]string{condition}, p.Now)
-	if err != nil {
-		return err
+	f, err := filterOf(conditions, p.Now)
+	if err == nil && f.queue != "" {
+		_, err = p.queueNamed(f.queue)
 	}
-	m := &matches{Condition: condition, Group: f.query.Group, Counts: map[string]map[string]uint64{}}
+	if err != nil { // the user may still be typing
+		_, problem := p.explain(err)
+		d.Notes = []string{problem}
+		return nil
+	}
+	m := &matches{Conditions: conditions, queue: f.queue, Counts: map[string]map[string]uint64{}}
+	if len(conditions) == 1 { // an erasure would take more than the page shows
+		m.Group = f.query.Group
+	}
 	if err := m.read(p, f.query); err != nil {
 		return err
 	}
@@ -96,7 +116,7 @@ func (m *matches) read(p *page, f *fsmpb.MessageFilter) error {
 	}
 	after := whole(p.Query.Get("after"))
 	for i := 0; i == 0 || i < scanQueries && after != 0 && len(m.jobs) < pageRows; i++ {
-		found, err := p.searchJobs(&fsmpb.SearchJobs{Filter: f, After: after, Limit: uint32(pageRows - len(m.jobs))})
+		found, err := p.searchJobs(&fsmpb.SearchJobs{Filter: f, Queue: m.queue, After: after, Limit: uint32(pageRows - len(m.jobs))})
 		if err != nil {
 			return err
 		}
@@ -114,6 +134,11 @@ func (m *matches) read(p *page, f *fsmpb.MessageFilter) error {
 	}
 	m.IsExact = after == 0
 	return nil
+}
+
+// Link returns the list of the matching jobs in one queue and state.
+func (m *matches) Link(queue, state string) string {
+	return link("/queue", slices.Concat([]string{"name", queue}, each("q", m.Conditions), []string{"q", "state:" + state})...)
 }
 
 // linkTo sets the link to the jobs after a cursor, if there is one.
@@ -134,7 +159,7 @@ func (m *matches) linkTo(p *page, after uint64) {
 
 // count reads the counts of all pages, as far as the scan and limits.MaxCounted allow.
 func (m *matches) count(p *page, f *fsmpb.MessageFilter) error {
-	query := &fsmpb.SearchJobs{Filter: f, Count: true, Limit: limits.MaxCounted}
+	query := &fsmpb.SearchJobs{Filter: f, Queue: m.queue, Count: true, Limit: limits.MaxCounted}
 	for i := 0; i < scanQueries && query.Limit > 0 && !m.IsExact; i++ {
 		found, err := p.searchJobs(query)
 		if err != nil {
