@@ -1013,6 +1013,7 @@ type Logout struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	User          uint64                 `protobuf:"varint,1,opt,name=user,proto3" json:"user,omitempty"`
 	Family        uint64                 `protobuf:"varint,2,opt,name=family,proto3" json:"family,omitempty"`
+	OfSubject     bool                   `protobuf:"varint,3,opt,name=of_subject,json=ofSubject,proto3" json:"of_subject,omitempty"` // the login is that of the principal's subject. See fsm/access/issuer_login.go
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1059,6 +1060,13 @@ func (x *Logout) GetFamily() uint64 {
 		return x.Family
 	}
 	return 0
+}
+
+func (x *Logout) GetOfSubject() bool {
+	if x != nil {
+		return x.OfSubject
+	}
+	return false
 }
 
 // SetRights replaces the rights of a user. The principal must be an admin.
@@ -8911,14 +8919,15 @@ type AuditRecord struct {
 	ApiKey        uint64                 `protobuf:"varint,4,opt,name=api_key,json=apiKey,proto3" json:"api_key,omitempty"` // APIKey.id; 0: a user
 	Action        string                 `protobuf:"bytes,5,opt,name=action,proto3" json:"action,omitempty"`
 	Target        string                 `protobuf:"bytes,6,opt,name=target,proto3" json:"target,omitempty"`
-	OfQueue       bool                   `protobuf:"varint,7,opt,name=of_queue,json=ofQueue,proto3" json:"of_queue,omitempty"`       // the target is the name of a queue
-	Messages      uint64                 `protobuf:"varint,8,opt,name=messages,proto3" json:"messages,omitempty"`                    // that were deleted or returned
-	Error         string                 `protobuf:"bytes,9,opt,name=error,proto3" json:"error,omitempty"`                           // public code of the rejection. Empty: the command was applied
-	Address       string                 `protobuf:"bytes,10,opt,name=address,proto3" json:"address,omitempty"`                      // of the client, in the first request
-	RequestId     string                 `protobuf:"bytes,11,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"` // of the first request
-	Count         uint32                 `protobuf:"varint,12,opt,name=count,proto3" json:"count,omitempty"`                         // requests within a minute that differ only in their messages
-	Jobs          []uint64               `protobuf:"varint,13,rep,packed,name=jobs,proto3" json:"jobs,omitempty"`                    // the first jobs that the requests have named and changed
-	Changes       []string               `protobuf:"bytes,14,rep,name=changes,proto3" json:"changes,omitempty"`                      // the settings of an update_queue, such as "max_length=100"
+	OfQueue       bool                   `protobuf:"varint,7,opt,name=of_queue,json=ofQueue,proto3" json:"of_queue,omitempty"`        // the target is the name of a queue
+	Messages      uint64                 `protobuf:"varint,8,opt,name=messages,proto3" json:"messages,omitempty"`                     // that were deleted or returned
+	Error         string                 `protobuf:"bytes,9,opt,name=error,proto3" json:"error,omitempty"`                            // public code of the rejection. Empty: the command was applied
+	Address       string                 `protobuf:"bytes,10,opt,name=address,proto3" json:"address,omitempty"`                       // of the client, in the first request
+	RequestId     string                 `protobuf:"bytes,11,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`  // of the first request
+	Count         uint32                 `protobuf:"varint,12,opt,name=count,proto3" json:"count,omitempty"`                          // requests within a minute that differ only in their messages
+	Jobs          []uint64               `protobuf:"varint,13,rep,packed,name=jobs,proto3" json:"jobs,omitempty"`                     // the first jobs that the requests have named and changed
+	Changes       []string               `protobuf:"bytes,14,rep,name=changes,proto3" json:"changes,omitempty"`                       // such as "max_length=100" or "revoked=send orders". See fsm/audit/change.go
+	TargetKey     uint64                 `protobuf:"varint,15,opt,name=target_key,json=targetKey,proto3" json:"target_key,omitempty"` // APIKey.id of the key that was created, changed or revoked; 0: none
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -9049,6 +9058,13 @@ func (x *AuditRecord) GetChanges() []string {
 		return x.Changes
 	}
 	return nil
+}
+
+func (x *AuditRecord) GetTargetKey() uint64 {
+	if x != nil {
+		return x.TargetKey
+	}
+	return 0
 }
 
 // Quota limits the queues whose names begin with a prefix. See fsm/internal/quota/table.go.
@@ -9450,7 +9466,7 @@ var File_fsm_fsmpb_admin_proto protoreflect.FileDescriptor
 
 const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\n" +
-	"\x15fsm/fsmpb/admin.proto\x12\x13fastqueue.fsm.admin\x1a\x17fsm/fsmpb/message.proto\x1a\x14fsm/fsmpb/step.proto\x1a\x13fsm/fsmpb/set.proto\"U\n" +
+	"\x15fsm/fsmpb/admin.proto\x12\x13fastqueue.fsm.admin\x1a\x15fsm/fsmpb/level.proto\x1a\x17fsm/fsmpb/message.proto\x1a\x14fsm/fsmpb/step.proto\x1a\x13fsm/fsmpb/set.proto\"U\n" +
 	"\x0fRegisterSession\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\rR\x05index\x12\x14\n" +
@@ -9515,10 +9531,12 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\n" +
 	"DeleteUser\x12,\n" +
 	"\x04user\x18\x01 \x01(\v2\x18.fastqueue.fsm.PrincipalR\x04user\x12\x12\n" +
-	"\x04name\x18\x02 \x01(\tR\x04name\"4\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\"Y\n" +
 	"\x06Logout\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\x04R\x04user\x12\x16\n" +
-	"\x06family\x18\x02 \x01(\x04R\x06family\"G\n" +
+	"\x06family\x18\x02 \x01(\x04R\x06family\x12#\n" +
+	"\n" +
+	"of_subject\x18\x03 \x01(\bB\x04\x88\xb5\x18\bR\tofSubject\"G\n" +
 	"\tSetRights\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12&\n" +
 	"\x03can\x18\x02 \x03(\v2\x14.fastqueue.fsm.RightR\x03can\"^\n" +
@@ -10242,7 +10260,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"generation\x18\x01 \x01(\x04R\n" +
 	"generation\x12\x1d\n" +
 	"\n" +
-	"rotated_ms\x18\x02 \x01(\x03R\trotatedMs\"\xd9\x02\n" +
+	"rotated_ms\x18\x02 \x01(\x03R\trotatedMs\"\xfe\x02\n" +
 	"\vAuditRecord\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x17\n" +
 	"\atime_ms\x18\x02 \x01(\x03R\x06timeMs\x12\x0e\n" +
@@ -10259,7 +10277,9 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"request_id\x18\v \x01(\tR\trequestId\x12\x14\n" +
 	"\x05count\x18\f \x01(\rR\x05count\x12\x12\n" +
 	"\x04jobs\x18\r \x03(\x04R\x04jobs\x12\x18\n" +
-	"\achanges\x18\x0e \x03(\tR\achanges\"\xb2\x01\n" +
+	"\achanges\x18\x0e \x03(\tR\achanges\x12#\n" +
+	"\n" +
+	"target_key\x18\x0f \x01(\x04B\x04\x88\xb5\x18\bR\ttargetKey\"\xb2\x01\n" +
 	"\x05Quota\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
 	"\x06prefix\x18\x02 \x01(\tR\x06prefix\x12\x1b\n" +
@@ -10623,6 +10643,7 @@ func file_fsm_fsmpb_admin_proto_init() {
 	if File_fsm_fsmpb_admin_proto != nil {
 		return
 	}
+	file_fsm_fsmpb_level_proto_init()
 	file_fsm_fsmpb_message_proto_init()
 	file_fsm_fsmpb_step_proto_init()
 	file_fsm_fsmpb_set_proto_init()

@@ -268,10 +268,10 @@ type Principal struct {
 	Name          string                 `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`                               // User.name, which lets a query find the record
 	User          uint64                 `protobuf:"varint,1,opt,name=user,proto3" json:"user,omitempty"`                              // User.id
 	Version       uint64                 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`                        // User.version. Another version means that the token was revoked
-	Family        uint64                 `protobuf:"varint,4,opt,name=family,proto3" json:"family,omitempty"`                          // TokenFamily.id of the login. 0: no token
+	Family        uint64                 `protobuf:"varint,4,opt,name=family,proto3" json:"family,omitempty"`                          // TokenFamily.id of the login, or the login of a subject. 0: none
 	ApiKey        []byte                 `protobuf:"bytes,5,opt,name=api_key,json=apiKey,proto3" json:"api_key,omitempty"`             // SHA-256 of an API key. If it is set, only signing_key has an effect
 	SigningKey    string                 `protobuf:"bytes,6,opt,name=signing_key,json=signingKey,proto3" json:"signing_key,omitempty"` // SigningKey.id of the token, or "sqs" for the SQS credential of api_key. Empty: neither
-	Subject       *Subject               `protobuf:"bytes,7,opt,name=subject,proto3" json:"subject,omitempty"`                         // if it is set without api_key, only signing_key has an effect
+	Subject       *Subject               `protobuf:"bytes,7,opt,name=subject,proto3" json:"subject,omitempty"`                         // if it is set without api_key, only signing_key and family have an effect
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4989,12 +4989,13 @@ func (x *GroupRates) GetLines() uint64 {
 type GroupRate struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Recent        []*Burst               `protobuf:"bytes,1,rep,name=recent,proto3" json:"recent,omitempty"`
-	Limited       bool                   `protobuf:"varint,2,opt,name=limited,proto3" json:"limited,omitempty"`          // the group has reached max_per_period_per_group
-	DueMs         int64                  `protobuf:"varint,3,opt,name=due_ms,json=dueMs,proto3" json:"due_ms,omitempty"` // when it can deliver again. Without limited: when the record may be obsolete
-	Pause         *JobPause              `protobuf:"bytes,4,opt,name=pause,proto3" json:"pause,omitempty"`               // due_ms is then its end. Absent: none
-	Lifts         uint64                 `protobuf:"varint,5,opt,name=lifts,proto3" json:"lifts,omitempty"`              // GroupRates.lifts when the pause began
-	Line          []*Ticket              `protobuf:"bytes,6,rep,name=line,proto3" json:"line,omitempty"`                 // in a limiter: the members that wait for this group
-	Holders       []*Receipt             `protobuf:"bytes,7,rep,name=holders,proto3" json:"holders,omitempty"`           // queues and numbers. See fsm/group_hold.go
+	Limited       bool                   `protobuf:"varint,2,opt,name=limited,proto3" json:"limited,omitempty"`                      // the group has reached max_per_period_per_group
+	DueMs         int64                  `protobuf:"varint,3,opt,name=due_ms,json=dueMs,proto3" json:"due_ms,omitempty"`             // when it can deliver again. Without limited: when the record may be obsolete
+	Pause         *JobPause              `protobuf:"bytes,4,opt,name=pause,proto3" json:"pause,omitempty"`                           // due_ms is then its end. Absent: none
+	Lifts         uint64                 `protobuf:"varint,5,opt,name=lifts,proto3" json:"lifts,omitempty"`                          // GroupRates.lifts when the pause began
+	Line          []*Ticket              `protobuf:"bytes,6,rep,name=line,proto3" json:"line,omitempty"`                             // in a limiter: the members that wait for this group
+	Holders       []*Receipt             `protobuf:"bytes,7,rep,name=holders,proto3" json:"holders,omitempty"`                       // queues and numbers. See fsm/group_hold.go
+	ErasureMs     int64                  `protobuf:"varint,8,opt,name=erasure_ms,json=erasureMs,proto3" json:"erasure_ms,omitempty"` // until when an erasure pauses the group; 0: none does. See fsm/erasure.go
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5076,6 +5077,13 @@ func (x *GroupRate) GetHolders() []*Receipt {
 		return x.Holders
 	}
 	return nil
+}
+
+func (x *GroupRate) GetErasureMs() int64 {
+	if x != nil {
+		return x.ErasureMs
+	}
+	return 0
 }
 
 // FinishedJobs has the counters of the finished jobs of a queue. See fsm/finished.go.
@@ -6039,7 +6047,7 @@ var File_fsm_fsmpb_message_proto protoreflect.FileDescriptor
 
 const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\n" +
-	"\x17fsm/fsmpb/message.proto\x12\rfastqueue.fsm\x1a\x14fsm/fsmpb/step.proto\"\xd1\x01\n" +
+	"\x17fsm/fsmpb/message.proto\x12\rfastqueue.fsm\x1a\x15fsm/fsmpb/level.proto\x1a\x14fsm/fsmpb/step.proto\"\xd1\x01\n" +
 	"\tPrincipal\x12\x12\n" +
 	"\x04name\x18\x03 \x01(\tR\x04name\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\x04R\x04user\x12\x18\n" +
@@ -6512,7 +6520,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"reviewFrom\x12\x16\n" +
 	"\x06paused\x18\x04 \x01(\x04R\x06paused\x12\x14\n" +
 	"\x05lifts\x18\x05 \x01(\x04R\x05lifts\x12\x14\n" +
-	"\x05lines\x18\x06 \x01(\x04R\x05lines\"\x8c\x02\n" +
+	"\x05lines\x18\x06 \x01(\x04R\x05lines\"\xb1\x02\n" +
 	"\tGroupRate\x12,\n" +
 	"\x06recent\x18\x01 \x03(\v2\x14.fastqueue.fsm.BurstR\x06recent\x12\x18\n" +
 	"\alimited\x18\x02 \x01(\bR\alimited\x12\x15\n" +
@@ -6520,7 +6528,9 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x05pause\x18\x04 \x01(\v2\x17.fastqueue.fsm.JobPauseR\x05pause\x12\x14\n" +
 	"\x05lifts\x18\x05 \x01(\x04R\x05lifts\x12)\n" +
 	"\x04line\x18\x06 \x03(\v2\x15.fastqueue.fsm.TicketR\x04line\x120\n" +
-	"\aholders\x18\a \x03(\v2\x16.fastqueue.fsm.ReceiptR\aholders\"\xb3\x01\n" +
+	"\aholders\x18\a \x03(\v2\x16.fastqueue.fsm.ReceiptR\aholders\x12#\n" +
+	"\n" +
+	"erasure_ms\x18\b \x01(\x03B\x04\x88\xb5\x18\bR\terasureMs\"\xb3\x01\n" +
 	"\fFinishedJobs\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\x04R\x05count\x12\x14\n" +
 	"\x05notes\x18\x02 \x01(\x04R\x05notes\x12\x14\n" +
@@ -6832,6 +6842,7 @@ func file_fsm_fsmpb_message_proto_init() {
 	if File_fsm_fsmpb_message_proto != nil {
 		return
 	}
+	file_fsm_fsmpb_level_proto_init()
 	file_fsm_fsmpb_step_proto_init()
 	file_fsm_fsmpb_message_proto_msgTypes[5].OneofWrappers = []any{}
 	file_fsm_fsmpb_message_proto_msgTypes[8].OneofWrappers = []any{}

@@ -4488,6 +4488,11 @@ func (m *GroupRate) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.ErasureMs != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.ErasureMs))
+		i--
+		dAtA[i] = 0x40
+	}
 	if len(m.Holders) > 0 {
 		for iNdEx := len(m.Holders) - 1; iNdEx >= 0; iNdEx-- {
 			size, err := m.Holders[iNdEx].MarshalToSizedBufferVT(dAtA[:i])
@@ -7257,6 +7262,9 @@ func (m *GroupRate) SizeVT() (n int) {
 			l = e.SizeVT()
 			n += 1 + l + protohelpers.SizeOfVarint(uint64(l))
 		}
+	}
+	if m.ErasureMs != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.ErasureMs))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -20301,6 +20309,25 @@ func (m *GroupRate) unmarshalVTDepth(dAtA []byte, dEpTh int) error {
 				return err
 			}
 			iNdEx = postIndex
+		case 8:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field ErasureMs", wireType)
+			}
+			m.ErasureMs = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.ErasureMs |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
