@@ -44,7 +44,7 @@ type budgets struct {
 	duePerEntry, duePerTurn, setsPerEntry int
 	moved, movedBytes                     int
 	expiredBytes, taskBytes, receiveBytes int
-	firstOfGroup, sets                    int
+	firstOfGroup, sets, setsOfJob         int
 	steps, stepsBytes, signalsBytes       int
 	copiesBytes, subscribers              int
 	stepsAtOnce                           int
@@ -61,6 +61,7 @@ var defaultBudgets = budgets{
 	SessionResults: limits.MaxSessionResults, CallerKeys: limits.MaxIdempotencyKeys, sets: limits.MaxSets,
 	copiesBytes: limits.MaxCopiesBytes, subscribers: limits.MaxSubscribers,
 	steps: limits.MaxSteps, stepsBytes: limits.MaxStepsBytes, signalsBytes: limits.MaxSignalsBytes, stepsAtOnce: maxStepsAtOnce,
+	setsOfJob: limits.MaxSetsOfJob,
 }
 
 // caches are the sizes that change neither a result nor a record, so they can differ between replicas.

@@ -59,7 +59,8 @@ func (s *state) takeOver(q *queue, m *jobstate.Message, how fsmpb.IfExists, a ad
 		if how == fsmpb.IfExists_UPDATE && older.State == jobstate.Ready {
 			m.ReadyMS, m.Left = s.firstReadyMS(q, older), s.group(q, jobstate.HashOfGroup(older.Group))
 		}
-		older.ReplacedBy, m.GuestOf = m.Number, s.joinAsGuest(q, m, s.setsOf(older))
+		older.ReplacedBy = m.Number
+		guests{s, q}.takeOver(m, older)
 		s.finish(q, older, jobstate.Cancelled, "")
 	}
 	s.freeKey(q, jobstate.KeyText(q.Rec.Settings, m.Group, a.key))
@@ -106,8 +107,8 @@ func (s *state) endWait(q *queue, older *jobstate.Message, outcome fsmpb.Message
 		return
 	}
 	s.leave(q, &m)
-	if outcome == jobstate.Cancelled {
-		m.GuestOf = s.joinAsGuest(q, &m, s.setsOf(older))
+	if outcome == jobstate.Cancelled && !s.hasLevel(guestListLevel) { // see passToWaiting
+		guests{s, q}.takeOver(&m, older)
 	}
 	m.WaitsFor = 0
 	s.enter(q, &m, jobstate.Delayed, s.Now) // a dead job or a compensation can still be in its way

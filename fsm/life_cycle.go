@@ -27,7 +27,7 @@ func (c *change) moves() bool { return c.to != c.from }
 // jobChanges tells all features about a change. The job has left the list of its old state, which
 // m.state still names, and its records are still in the old queue.
 func (s *state) jobChanges(m *jobstate.Message, c *change) {
-	if m.Set != 0 || m.GuestOf != "" {
+	if m.HasSets() {
 		s.memberChanges(m, c)
 	}
 	if m.Child != jobstate.NoChild {

@@ -178,7 +178,7 @@ func (m *model) bequeath(q *modelQueue, x *modelMessage, last uint64, unread []*
 	for _, e := range passed {
 		m.addSignal(q, heir, e)
 	}
-	for _, member := range x.memberships() {
+	for _, member := range m.membershipsInOrder(x) {
 		if slices.ContainsFunc(unread, wasSent) {
 			m.addGuest(member.member, heir)
 		}

@@ -267,13 +267,31 @@ func (m *model) addGuest(t *modelSet, x *modelMessage) {
 	}
 }
 
-// passSets lets the sets of a job count its replacement, which can be nil.
+// passSets lets the sets of a job count its replacement, which can be nil. From guestListLevel on, they forget the job itself.
 func (m *model) passSets(x, replacement *modelMessage) {
-	for _, member := range x.memberships() {
-		if replacement != nil && member.end == "" {
-			m.addGuest(member.member, replacement)
+	for _, member := range m.membershipsInOrder(x) {
+		t := member.member
+		switch {
+		case replacement == nil || member.end != "" || t == nil:
+		case m.level < guestListLevel || replacement.place == "dead":
+			m.addGuest(t, replacement)
+		case m.sets[t.Name] == t && t.final == nil:
+			t.members = slices.DeleteFunc(t.members, func(o *modelMessage) bool { return o == member })
+			if replacement.in(t) == nil {
+				guest := &modelMessage{host: replacement, member: t}
+				t.members, replacement.guests = append(t.members, guest), append(replacement.guests, guest)
+			}
 		}
 	}
+}
+
+// membershipsInOrder is memberships in the order in which the sets of a job end.
+func (m *model) membershipsInOrder(x *modelMessage) []*modelMessage {
+	all := x.memberships()
+	if m.level >= guestListLevel {
+		slices.SortStableFunc(all[1:], func(a, b *modelMessage) int { return cmp.Compare(a.member.Id, b.member.Id) })
+	}
+	return all
 }
 
 // awaitQuiet gives the worker of a cancelled member time to end it. t can be nil.
@@ -285,7 +303,7 @@ func (m *model) awaitQuiet(t *modelSet) {
 
 // changeMemberships is changeMember for all sets of a job.
 func (m *model) changeMemberships(x *modelMessage, change func()) {
-	for _, member := range x.memberships() {
+	for _, member := range m.membershipsInOrder(x) {
 		t, inner := member.member, change
 		change = func() { m.changeMember(t, inner) }
 	}

@@ -44,6 +44,7 @@ func drawBudgets(t *rapid.T) budgets {
 		CallerKeys:     size(t, "keys of a caller", b.CallerKeys),
 		SessionResults: size(t, "results of a session", b.SessionResults),
 		sets:           one(t, "sets", []int{b.sets, b.sets, 4, 5}),
+		setsOfJob:      b.setsOfJob,
 		steps:          one(t, "steps", []int{b.steps, 12, draw(t, "few steps", 1, 8)}),
 		stepsBytes:     one(t, "bytes of steps", []int{b.stepsBytes, 2_500, draw(t, "few bytes of steps", 1, 1_500)}),
 		stepsAtOnce:    draw(t, "steps that are deleted at once", 0, 4),

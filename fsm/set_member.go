@@ -2,7 +2,6 @@ package fsm
 
 import (
 	"cmp"
-	"encoding/binary"
 	"maps"
 	"slices"
 
@@ -57,15 +56,31 @@ func (s *state) counting(id uint64) *set {
 }
 
 func (s *state) memberChanges(m *jobstate.Message, c *change) {
-	for _, t := range s.setsOf(m) {
+	if !c.ends() && !c.moves() && c.dies() == (m.State == jobstate.Dead) { // no counter changes
+		return
+	}
+	g := guests{s, c.from}
+	if c.outcome == jobstate.Cancelled {
+		g.passToWaiting(m)
+	}
+	if m.PassedSets {
+		return
+	}
+	for _, t := range s.setsOf(c.from, m) {
 		if c.ends() {
 			s.memberEnds(t, c.from, m, c.outcome)
 		} else {
 			s.memberReturns(t, c.from, c.to, m, c.dies())
 		}
 	}
-	if c.dies() && c.moves() { // in a dead-letter queue, it is no member
+	switch {
+	case c.ends():
+		g.removeAll(m)
+	case c.dies() && c.moves(): // in a dead-letter queue, it is no member
+		g.removeAll(m)
 		m.Set, m.GuestOf = 0, ""
+	case c.moves():
+		g.move(m, c.to)
 	}
 }
 
@@ -161,56 +176,4 @@ func (all *sets) unlink(t *set, queue uint64) {
 	if delete(all.byQueue[queue], t.rec.Id); len(all.byQueue[queue]) == 0 {
 		delete(all.byQueue, queue)
 	}
-}
-
-// A send to a set can be a duplicate, become a signal, or be replaced. The set then counts the job that
-// does the work, as a guest. That job can be in other sets, too, as a photo can be in two albums. A guest
-// is not delivered with the name of the set, and no filter by that name finds it.
-
-// setsOf returns the sets that count a job, beginning with its own.
-func (s *state) setsOf(m *jobstate.Message) (all []*set) {
-	if t := s.counting(m.Set); t != nil {
-		all = append(all, t)
-	}
-	for id := range slices.Chunk([]byte(m.GuestOf), 8) {
-		if t := s.counting(binary.BigEndian.Uint64(id)); t != nil {
-			all = append(all, t)
-		}
-	}
-	return all
-}
-
-// addGuest lets sets count a job, unless it has finished or they count it already.
-func (s *state) addGuest(q *queue, number uint64, sets ...*set) {
-	if m, ok := s.find(q, number); ok {
-		if ids := s.joinAsGuest(q, &m, sets); ids != m.GuestOf {
-			s.changeState(q, &m, func() { m.GuestOf = ids })
-		}
-	}
-}
-
-// joinAsGuest lets sets count a job, and returns its new value of GuestOf.
-func (s *state) joinAsGuest(q *queue, m *jobstate.Message, sets []*set) string {
-	all := s.setsOf(m)
-	before := len(all)
-	for _, t := range sets {
-		if t == nil || slices.Contains(all, t) {
-			continue
-		}
-		all = append(all, t)
-		if s.join(t, q); m.State == jobstate.Dead {
-			t.rec.Dead++
-			s.countOpen(t, q, -1)
-		}
-	}
-	if len(all) == before {
-		return m.GuestOf
-	}
-	var ids []byte // without the sets that are over
-	for _, t := range all {
-		if t.rec.Id != m.Set {
-			ids = binary.BigEndian.AppendUint64(ids, t.rec.Id)
-		}
-	}
-	return string(ids)
 }

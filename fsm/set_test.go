@@ -2,8 +2,10 @@ package fsm
 
 import (
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
@@ -68,6 +70,107 @@ func TestPurgeLooksOnlyAtTheSetsOfItsQueue(t *testing.T) {
 	if got := s.command("set s"); got != "s takes members: total=2 cancelled=2\n" || len(s.fsm.state.sets.byQueue) != 0 {
 		t.Errorf("the set is %q, and the queues have the sets %v", got, s.fsm.state.sets.byQueue)
 	}
+}
+
+func TestProducersCannotAddTooManySetsToAJob(t *testing.T) {
+	for _, how := range []string{"ignore", "replace", "as_signal"} {
+		s := newScenario(t)
+		s.fsm.state.budget.setsOfJob = 2
+		s.run("create-queue q\nsend q x name=k if-exists=" + how + "\n----")
+		send := func(set string) string {
+			s.command("create-set " + set + " q")
+			return s.command("send q x name=k if-exists=" + how + " set=" + set)
+		}
+		accepted := send("a") + send("b")
+		if how == "replace" { // the newest job's own set is not in its list
+			accepted += send("c")
+		}
+		if accepted += send("a"); strings.Contains(accepted, "error") {
+			t.Errorf("%s: the sends below the limit get %q", how, accepted)
+		}
+		if got := send("d") + s.command("set d"); !strings.Contains(got, errcode.TooManySetsOfJob) || !strings.Contains(got, "total=0") {
+			t.Errorf("%s: one more set gets %q", how, got)
+		}
+		checkState(t, s.fsm)
+	}
+}
+
+// sharedJob returns a driver whose queue "q" has one job with the key "k", which this many sets count.
+func sharedJob(tb testing.TB, sets int) *driver {
+	d := newDriver(tb, tb.TempDir())
+	tb.Cleanup(d.close)
+	commands := []*fsmpb.Command{createQueue("q"), replaceShared("", 1)}
+	for i := range sets {
+		commands = append(commands, createSet(fmt.Sprint(i), "q"), replaceShared(fmt.Sprint(i), 1))
+	}
+	d.apply(commands...)
+	return d
+}
+
+func replaceShared(set string, times int) *fsmpb.Command {
+	c := sendMembers("q", set, times)
+	for _, m := range c.GetSendMessage().Messages {
+		m.Key, m.IfExists = "k", fsmpb.IfExists_UPDATE
+	}
+	return c
+}
+
+func TestReplacementsAndRetriesLookAtNoSet(t *testing.T) {
+	d := sharedJob(t, 10)
+	d.apply(replaceShared("", 1))
+	all := d.fsm.state.sets.byID
+	saved := maps.Clone(all)
+	for id := range all {
+		all[id] = &set{} // a look at it panics
+	}
+	received := d.apply(replaceShared("", 3), receive("q", 1))[1]
+	retry := returnOf(receiptsOf(received.GetReceive()))
+	retry.Queue = "q"
+	d.apply(&fsmpb.Command{Op: &fsmpb.Command_ReturnMessage{ReturnMessage: retry}})
+	maps.Copy(all, saved)
+	d.apply(deleteReceived("q", d.apply(receive("q", 1))[0]))
+	if first := d.set("0"); first.Total != 1 || first.Done != 1 {
+		t.Errorf("the first set is %v", first)
+	}
+	checkState(t, d.fsm)
+}
+
+func TestOneEntryReadsALongListOfSetsOnlyAFewTimes(t *testing.T) {
+	d := sharedJob(t, 65)
+	d.fsm.state.budget.movedBytes = 8 << 10
+	c := &fsmpb.ReturnMessage{Queue: "q"}
+	for i := range 3 {
+		c.Returns = append(c.Returns, &fsmpb.MessageReturn{Receipt: &fsmpb.Receipt{Number: 66}, Dead: i%2 == 0})
+	}
+	got := d.apply(&fsmpb.Command{Op: &fsmpb.Command_ReturnMessage{ReturnMessage: c}})[0].GetReturn().GetMessages()
+	if got[0].Error != nil || got[1].Error != nil || got[2].Error.GetCode() != errcode.TooManyMoves {
+		t.Errorf("the returns get %v", got)
+	}
+}
+
+func TestPurgeOfManyJobsDeletesTheirListsOfSets(t *testing.T) {
+	d := sharedJob(t, 3)
+	d.apply(send("q", maxSingleDeletes), purgeQueue("q"))
+	if first := d.set("0"); first.Cancelled != 1 {
+		t.Errorf("the first set is %v", first)
+	}
+	checkState(t, d.fsm)
+}
+
+// Replacing a job that 3,000 sets count should cost at most twice as much as without sets.
+func BenchmarkReplacementOfSharedJob(b *testing.B) {
+	const batch = 1_000
+	jobs, rounds := []*driver{sharedJob(b, 0), sharedJob(b, 3_000)}, 0
+	var took [2]time.Duration
+	for ; b.Loop(); rounds++ {
+		for i, d := range jobs {
+			before := cpuTime(b)
+			d.apply(replaceShared("", batch))
+			took[i] += cpuTime(b) - before
+		}
+	}
+	b.ReportMetric(float64(took[0])/float64(rounds*batch), "plain-cpu-ns/send")
+	b.ReportMetric(float64(took[1])/float64(took[0]), "shared/plain")
 }
 
 func TestOneCallerCannotTakeAllSets(t *testing.T) {

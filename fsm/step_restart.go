@@ -67,9 +67,10 @@ func (s *state) restartJob(by *access.Caller, q *queue, m *jobstate.Message, r *
 	isGivenUp := m.Child == jobstate.OpenChild && m.Stop == jobstate.StopRecorded // its parent may wait for its end
 	isAwaited := s.keySuccessor(q, m) != 0
 	if newer, ok := s.stored(q, m.ReplacedBy); isGivenUp || isAwaited || ok && newer.WaitsFor == m.Number {
+		sets := s.setsOf(q, m)
 		s.finish(q, m, jobstate.Cancelled, "")
 		m.State = jobstate.Cancelled
-		s.warnOfUnread(s.passOn(q, handover{stored, s.nextNumber, unread, s.setsOf(m)}))
+		s.warnOfUnread(s.passOn(q, handover{stored, s.nextNumber, unread, sets}))
 		return nil
 	}
 	s.quotas.JobMayGrow(&q.Queue)

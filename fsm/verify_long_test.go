@@ -31,7 +31,7 @@ func TestVerifyFindsDamageOfEveryRecord(t *testing.T) {
 		if len(key) > 2 {
 			s.finds("", records{key[:2]: value})
 		}
-		if strings.Contains("DEHJKLNReghimrstvwx", key[:1]) {
+		if strings.Contains("DEHJKLNRTeghimrstvwx", key[:1]) {
 			s.finds("of the deleted", records{key[:1] + "\x01" + key[2:]: value})
 		}
 	}

@@ -105,6 +105,10 @@ create-queue labelled labels=order
 send labelled indexed attributes=order:1
 create-queue relabelled
 send relabelled older
+create-queue shared
+create-set guests shared
+send shared guest name=guest if-exists=replace set=guests
+send shared guest name=guest if-exists=replace
 create-queue noticed on-dead=missing
 send noticed dies name=dies
 return noticed name:dies dead=yes

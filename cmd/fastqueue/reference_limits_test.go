@@ -71,6 +71,7 @@ var limitRows = map[string]string{
 	"Quotas":                    "MaxQuotas",
 	"Commas":                    "maxDeclaredValues",
 	"Sets;":                     "MaxSets MaxTasks",
+	"Sets that join":            "MaxSetsOfJob",
 	"Listing":                   "SetLifetime=TaskLifetime",
 	"Unsealed":                  "SetIdleTime",
 	"Long polls;":               "MaxLongPolls MaxWaits",

@@ -134,6 +134,7 @@ const (
 	SetExpired         = "set_expired"
 	SetNoQueue         = "queue_not_found.set" // of the message of a set
 	TooManySets        = "limit_reached.sets"
+	TooManySetsOfJob   = "limit_reached.sets_of_job"
 	TooManyOwnSets     = "limit_reached.own_sets"
 	TooManyWaits       = "limit_reached.waits"
 	LimitReached       = "limit_reached"

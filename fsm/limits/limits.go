@@ -118,6 +118,9 @@ const (
 	SetIdleTime = 24 * time.Hour     // a set expires after this time without a new member or its seal
 	SetLifetime = 7 * 24 * time.Hour // how long a set is listed after its end
 
+	// MaxSetsOfJob is the number of further sets that producers can add to one job, through its deduplication key.
+	MaxSetsOfJob = 10_000
+
 	// The audit trail keeps this many records, and each of them no longer than AuditLifetime.
 	MaxAuditRecords = 100_000
 	AuditLifetime   = 400 * 24 * time.Hour

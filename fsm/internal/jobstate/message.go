@@ -52,6 +52,7 @@ type Message struct {
 	ListedSteps uint32 // the StepWeight that its queue counts (see fsm/bytes.go). It is not stored
 
 	DiesTechnically bool // see change.technical. It is not stored
+	PassedSets      bool // its replacement has taken its place in all sets. It is not stored
 
 	Left *Group // that it, or the job that it updates, has just left; nil: none. It is not stored
 }
@@ -68,7 +69,9 @@ type Extras struct {
 	// or the rival of a job that has died (fsm/key_retry.go).
 	RerunAs uint64
 
-	GuestOf string // IDs of further sets, with 8 bytes each (see fsm/set_member.go)
+	// The further sets that count the job (see fsm/set_guest.go). A job has at most one of these fields.
+	Guests  GuestList
+	GuestOf string // below level 8: their IDs, with 8 bytes each
 
 	Borrowed bool // only a share or a stall has let it pass its quota (see fsm/quota_share.go)
 
@@ -80,12 +83,24 @@ type Extras struct {
 	Workflow
 }
 
+// GuestList refers to the records under store.GuestList. The zero value is an empty list.
+type GuestList struct {
+	Number uint64 // of the first job that has had the list
+	Length uint64 // including the sets that have ended or were deleted
+}
+
+// HasSets reports whether any set may count a job.
+func (m *Message) HasSets() bool { return m.Set != 0 || m.isGuest() }
+
+func (m *Message) isGuest() bool { return m.Guests.Length > 0 || m.GuestOf != "" }
+
 // These bits are stored with the flags of the extras. Each says that more numbers follow.
 const (
 	readyTimeBit   = 1 << 8
 	replacementBit = 1 << 9
 	workflowBit    = 1 << 10
 	guestBit       = 1 << 15
+	guestListBit   = 1 << 24
 	rerunBit       = 1 << 13
 	liveOutputBit  = 1 << 20
 )
@@ -121,7 +136,7 @@ const MaxContentRead = 4 << 10
 // NeedsRecord reports whether a new message needs a record of its state although it is ready. Without one, the group and the
 // priority are only stored with the content. To find a message by its ID, that must not be large. The record of a group has no room for extras.
 func (m *Message) NeedsRecord() bool {
-	return m.UniqueKey != "" || m.Source != "" || m.FirstSource != "" || m.Once || m.Borrowed || m.Kept || m.Child != NoChild || m.Entries > 0 || m.GuestOf != "" || m.Size > MaxContentRead && m.hasOrder() || m.Group != "" && m.Extras != Extras{}
+	return m.UniqueKey != "" || m.Source != "" || m.FirstSource != "" || m.Once || m.Borrowed || m.Kept || m.Child != NoChild || m.Entries > 0 || m.isGuest() || m.Size > MaxContentRead && m.hasOrder() || m.Group != "" && m.Extras != Extras{}
 }
 
 // Bits of the first byte, which also has the state.
@@ -165,7 +180,7 @@ func (m *Message) Encode() []byte {
 	}
 	if hasExtras {
 		flags := uint64(m.Flags) | codec.BitIf(m.RerunAs != 0, rerunBit) | codec.BitIf(m.GuestOf != "", guestBit)
-		flags |= codec.BitIf(m.Live.End != 0, liveOutputBit)
+		flags |= codec.BitIf(m.Live.End != 0, liveOutputBit) | codec.BitIf(m.Guests.Length > 0, guestListBit)
 		if counted {
 			flags |= countedFlag
 		}
@@ -192,6 +207,9 @@ func (m *Message) Encode() []byte {
 		}
 		if m.GuestOf != "" {
 			b = codec.AppendText(b, m.GuestOf)
+		}
+		if flags&guestListBit != 0 {
+			b = binary.AppendUvarint(binary.AppendUvarint(b, m.Guests.Number), m.Guests.Length)
 		}
 		if flags&replacementBit != 0 {
 			for _, v := range [...]uint64{m.Position, m.ReplacedBy, m.WaitsFor, uint64(m.DueMS)} {
@@ -290,6 +308,12 @@ func (m *Message) cutExtras(b []byte) (rest []byte, ok bool) {
 		if m.GuestOf, b, ok = codec.CutText(b); !ok || len(m.GuestOf)%8 != 0 {
 			return nil, false
 		}
+	}
+	if flags&guestListBit != 0 {
+		if b, ok = codec.CutNumbers(b, v[:2]); !ok {
+			return nil, false
+		}
+		m.Guests = GuestList{Number: v[0], Length: v[1]}
 	}
 	if flags&replacementBit != 0 {
 		if b, ok = codec.CutNumbers(b, v[:4]); !ok {

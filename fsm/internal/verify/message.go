@@ -48,6 +48,7 @@ func (v *queueVerifier) message(key []byte, content *fsmpb.Message) {
 	v.wait(m, content)
 	v.tries(m)
 	v.output(m)
+	v.guestList(m)
 	v.family(m)
 }
 
@@ -90,7 +91,7 @@ func (v *queueVerifier) unfinished(m *jobstate.Message) {
 		v.must(v.has(&v.reached.keys, key, jobstate.TakenKey{Number: m.Number}.Encode()), m, "has lost its deduplication key")
 	}
 	v.replacement(m)
-	for _, set := range v.s.SetsOf(m) {
+	for _, set := range v.s.SetsOf(v.id, m) {
 		if m.State != jobstate.Dead {
 			v.members++
 			v.open[setInQueue{set, v.id}]++
@@ -220,6 +221,20 @@ func (v *queueVerifier) labelIndex() {
 	if v.q.Rec.Unindexed != nil {
 		v.wakesBy(store.DueLabels, v.s.Now)
 	}
+}
+
+// guestList compares the list of a job's further sets with its state.
+func (v *queueVerifier) guestList(m *jobstate.Message) {
+	if m.Guests.Length == 0 {
+		return
+	}
+	n := v.each(between(store.GuestList(v.id, m.Guests.Number)), func(key, value []byte) {
+		if len(key) != len(store.GuestKey(0, 0, 0)) || len(value) > 0 {
+			v.damaged(key)
+		}
+	})
+	v.reached.guests += n
+	v.must(n == m.Guests.Length && m.State <= jobstate.Dead, m, "has a state that does not fit the list of its sets")
 }
 
 // output compares the pages of a job's output with its state.

@@ -33,7 +33,7 @@ type queueVerifier struct {
 	held, heldDelayed uint64
 
 	// Records that belong to something.
-	reached struct{ states, ready, timeline, failures, outputs, keys, turns, index, steps, pages, labels, hashes uint64 }
+	reached struct{ states, ready, timeline, failures, outputs, keys, turns, index, steps, pages, labels, hashes, guests uint64 }
 }
 
 // weightOfGroup is odd, so that any wrong count of one group changes a sum.
@@ -131,6 +131,7 @@ func (v *queueVerifier) leftovers() {
 	v.nothingElse(v.name, "failures", between(store.Failures(v.id)), v.reached.failures)
 	v.nothingElse(v.name, "results", between(store.Outputs(v.id)), v.reached.outputs)
 	v.nothingElse(v.name, "pages of output", between(store.LiveOutputs(v.id)), v.reached.pages)
+	v.nothingElse(v.name, "sets of guests", between(store.Guests(v.id)), v.reached.guests)
 	v.nothingElse(v.name, "turns of groups", between(store.Turns(v.id)), v.reached.turns)
 }
 

@@ -49,9 +49,9 @@ type State struct {
 	Results  *idempotency.Results
 	Audit    *audit.Trail
 
-	HasOwner  func(store.Due) bool             // the record that a timer belongs to exists
-	HasPassed func(queue, number uint64) bool  // the bytes of a job are counted
-	SetsOf    func(*jobstate.Message) []uint64 // the IDs of the sets that count a job
+	HasOwner  func(store.Due) bool                             // the record that a timer belongs to exists
+	HasPassed func(queue, number uint64) bool                  // the bytes of a job are counted
+	SetsOf    func(queue uint64, m *jobstate.Message) []uint64 // the IDs of the sets that count a job
 }
 
 // limiterNamed returns a limiter, or nil.
@@ -236,7 +236,7 @@ var (
 	tablesOfQueues = []func(uint64) (lower, upper []byte){
 		store.Messages, store.States, store.Ready, store.Timelines, store.Failures, store.Outputs, store.Groups, store.Turns, store.Keys,
 		store.Index, store.IndexOf, store.GroupRates, store.Steps, store.Notices, store.LiveOutputs,
-		store.CustomerSchedules, store.Planned, store.Labels, store.Hashes,
+		store.CustomerSchedules, store.Planned, store.Labels, store.Hashes, store.Guests,
 	}
 	tablesOfScopes = []func(uint64) (lower, upper []byte){store.Results, store.ResultsOf}
 	singleRecords  = [][]byte{store.ClusterKey(), store.ClockKey(), store.KeysKey(), store.IssuersKey(), store.UncountedKey()}

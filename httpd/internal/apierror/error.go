@@ -139,6 +139,7 @@ var Explanations = map[string]explanation{
 	errcode.SetSealed:          {http.StatusConflict, "The set is sealed, so only follow-up jobs and children of its members can join it. Use another set."},
 	errcode.SetExpired:         {http.StatusConflict, "The set has expired, because it got neither a member nor its seal for a day. Use another set."},
 	errcode.TooManySets:        {http.StatusConflict, "The cluster has {count} sets that have not ended, and the limit is {limit}. Seal or delete a set first."},
+	errcode.TooManySetsOfJob:   {http.StatusConflict, "{count} sets have joined the job with this MessageDeduplicationId, and the limit is {limit}. Send again when that job has finished, or use another key."},
 	errcode.TooManyOwnSets:     {http.StatusConflict, "You have {count} sets that have not ended, and the limit for one caller is {limit}. Seal or delete one of them first."},
 	errcode.TooManyWaits:       {http.StatusConflict, "{count} callers are waiting for jobs and sets, and the limit is {limit}. Retry later, or ask without waiting."},
 	errcode.TooManyIssuers:     {http.StatusConflict, "The cluster has {count} trusted issuers, and the limit is {limit}. Delete one first."},
