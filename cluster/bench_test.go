@@ -1,10 +1,17 @@
 package cluster
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
 // BenchmarkBurst sends 1,000 messages at once through three idle nodes, 20 times, and reports the
@@ -36,5 +43,42 @@ func BenchmarkBurst(b *testing.B) {
 			b.ReportMetric(float64(took[len(took)/2].Microseconds())/1000, "p50-ms")
 			b.ReportMetric(float64(took[len(took)*99/100].Microseconds())/1000, "p99-ms")
 		})
+	}
+}
+
+// BenchmarkSendsBesideATopic sends to a queue, one job after the other, while batches of 160 events go
+// to 100 subscribers. The sends should have the same rate beside small events as beside larger ones.
+func BenchmarkSendsBesideATopic(b *testing.B) {
+	c := newTestCluster(b, "wal", 1, nil)
+	c.createQueue(0, "q")
+	create := func(name string, s *fsmpb.QueueSettings) {
+		c.propose(0, &fsmpb.Command{Op: &fsmpb.Command_CreateQueue{CreateQueue: &fsmpb.CreateQueue{Name: name, Settings: s}}})
+	}
+	create("topic", &fsmpb.QueueSettings{Topic: 1})
+	for i := range 100 {
+		create(fmt.Sprint("subscriber", i), &fsmpb.QueueSettings{Topics: []string{"topic"}, MaxLength: 1_000_000, VisibilityTimeoutS: 30})
+	}
+	sizes := [...]int{30, 300}
+	var sends, seconds [len(sizes)]float64
+	for b.Loop() {
+		for i, size := range sizes {
+			publish := sendCommand("topic", strings.Repeat("x", size))
+			publish.GetSendMessage().Messages = slices.Repeat(publish.GetSendMessage().Messages, 160)
+			began := time.Now()
+			var isDone atomic.Bool
+			go func() {
+				defer isDone.Store(true)
+				for range 4 {
+					c.propose(0, proto.CloneOf(publish))
+				}
+			}()
+			for ; !isDone.Load(); sends[i]++ {
+				c.send(0, "q", "job")
+			}
+			seconds[i] += time.Since(began).Seconds()
+		}
+	}
+	for i, size := range sizes {
+		b.ReportMetric(sends[i]/seconds[i], fmt.Sprintf("sends/s-beside-%dB", size))
 	}
 }

@@ -5,6 +5,7 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -21,6 +22,9 @@ func TestOnlyHeavyPublishesPause(t *testing.T) {
 	onSlowDisks(t, sync, func(c *virtualCluster) {
 		heavy := heavyPublish(c)
 		event := heavy.GetSendMessage().Messages[0]
+
+		smallEvents := sendCommand("topic", "x")
+		smallEvents.GetSendMessage().Messages = slices.Repeat(smallEvents.GetSendMessage().Messages, 60)
 
 		request := func(command *fsmpb.Command, limit time.Duration) func() {
 			return func() {
@@ -43,6 +47,7 @@ func TestOnlyHeavyPublishesPause(t *testing.T) {
 			pauses bool
 		}{
 			"a heavy request":         {request(heavy, testDeadline), true},
+			"many small events":       {request(smallEvents, testDeadline), true},
 			"a heavy part":            {merged(&fsmpb.Operation{Queue: "topic", Send: event}), true},
 			"a request with no time":  {request(heavy, sync*3/2), false},
 			"a small publish":         {request(sendCommand("topic", "x"), testDeadline), false},
