@@ -46,7 +46,13 @@ func (m *model) writeOutput(q *modelQueue, r *fsmpb.Receipt, o *fsmpb.Output) {
 	}
 	text := strings.ToValidUTF8(string(o.Text[max(start, live.end)-start:]), "")
 	live.end = end
-	if t := m.quotaOf(q); text == "" || t.GetMaxBytes() > 0 && 2*m.usageOf(t).OpenBytes >= t.MaxBytes {
+	t, schedules := m.quotaOf(q), int64(0)
+	for _, other := range m.queues {
+		if m.quotaOf(other) == t && m.level >= outputRoomLevel {
+			schedules += other.scheduleBytes()
+		}
+	}
+	if text == "" || t.GetMaxBytes() > 0 && 2*(m.usageOf(t).OpenBytes-schedules) >= t.MaxBytes-schedules {
 		return
 	}
 	last := len(live.chunks) - 1

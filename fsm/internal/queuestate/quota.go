@@ -98,12 +98,16 @@ func (t *Quota) MustTrim() bool {
 }
 
 // DropsOutput reports whether the open jobs of a quota, which can be nil, have half of its bytes.
-func (t *Quota) DropsOutput() bool {
+// With besideSchedules, that is half of the bytes that customer schedules leave.
+func (t *Quota) DropsOutput(besideSchedules bool) bool {
 	if t == nil {
 		return false
 	}
-	most := t.Rec.Load().MaxBytes
-	return most > 0 && 2*t.Open.Load() >= most
+	most, schedules := t.Rec.Load().MaxBytes, int64(0)
+	if besideSchedules {
+		schedules = t.ScheduleBytes
+	}
+	return most > 0 && 2*(t.Open.Load()-schedules) >= most-schedules
 }
 
 // OverQuota returns an error with this code if the quota of a queue has reached a limit.
