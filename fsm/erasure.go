@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"cmp"
+
 	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
@@ -40,8 +42,29 @@ func (s *state) erase(q *queue, r *fsmpb.Receipt, lastOpen *jobstate.Message) *f
 
 // pauseAfterErasure pauses the FIFO group of an erased job if it has more jobs. A large erasure takes
 // several commands, and between them a worker would get a job whose predecessors have never run.
+// The command that erases the last ready job ends the pause. A pause that a job has asked for stays.
 func (s *state) pauseAfterErasure(q *queue, erased *jobstate.Message) {
-	if q.IsFIFO() && erased.Group != "" && s.group(q, jobstate.HashOfGroup(erased.Group)).Rec.Ready > 0 {
-		s.pauseBy(q, erased, &fsmpb.PauseRequest{Group: true, Seconds: erasurePauseSeconds})
+	if !q.IsFIFO() || erased.Group == "" {
+		return
 	}
+	hash := jobstate.HashOfGroup(erased.Group)
+	hasMore := s.group(q, hash).Rec.Ready > 0
+	if !s.hasLevel(erasurePauseLevel) {
+		if hasMore {
+			s.pauseBy(q, erased, &fsmpb.PauseRequest{Group: true, Seconds: erasurePauseSeconds})
+		}
+		return
+	}
+	r := cmp.Or(s.groupRate(q, hash), &fsmpb.GroupRate{})
+	switch {
+	case hasMore:
+		r.ErasureMs = s.Now + erasurePauseSeconds*1000
+	case r.ErasureMs != 0:
+		r.ErasureMs = 0
+	default:
+		return
+	}
+	q.Rec.GroupRates = cmp.Or(q.Rec.GroupRates, &fsmpb.GroupRates{})
+	s.blockGroup(q, hash, r)
+	s.reviewGroup(q, hash, r)
 }

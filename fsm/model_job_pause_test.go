@@ -12,7 +12,8 @@ import (
 )
 
 func (q *modelQueue) isPaused(group string) bool {
-	return group == "" && q.plainPause != nil || q.groupRates[group] != nil && (q.groupRates[group].pause != nil || q.isHeld(group))
+	r := q.groupRates[group]
+	return group == "" && q.plainPause != nil || r != nil && (r.pause != nil || r.erasureMS != 0 || q.isHeld(group))
 }
 
 // pauseBy follows a successful write with a receipt. c can be nil.

@@ -53,6 +53,7 @@ type modelGroupRate struct {
 	dueMS      int64 // of the next look
 	pause      *fsmpb.JobPause
 	lifted     bool
+	erasureMS  int64 // the end of an erasure's pause
 	holders    map[uint64]*modelQueue
 	tickets    []*modelTicket // of a limiter
 }
@@ -111,6 +112,9 @@ func (m *model) lookAtGroup(q *modelQueue, group string) {
 	if r.lifted || r.pause.GetUntilMs() <= m.now {
 		r.pause, r.lifted = nil, false
 	}
+	if r.erasureMS <= m.now {
+		r.erasureMS = 0
+	}
 	lineDue := m.now + 3_600_000
 	if r.dueMS > m.now {
 		lineDue = r.dueMS
@@ -118,6 +122,8 @@ func (m *model) lookAtGroup(q *modelQueue, group string) {
 	switch r.limited = limit > 0 && used >= int(limit); {
 	case r.pause != nil:
 		r.dueMS = r.pause.UntilMs
+	case (limit == 0 || used == 0) && r.erasureMS != 0:
+		r.dueMS = r.erasureMS
 	case (limit == 0 || used == 0) && len(r.holders) > 0:
 		r.dueMS = m.now + 60_000
 	case (limit == 0 || used == 0) && len(r.tickets) > 0:
@@ -129,6 +135,9 @@ func (m *model) lookAtGroup(q *modelQueue, group string) {
 		r.dueMS = r.deliveries.below(limit, m.now, period)
 	case r.dueMS <= m.now || r.dueMS > idle:
 		r.dueMS = idle
+	}
+	if r.erasureMS != 0 {
+		r.dueMS = min(r.dueMS, r.erasureMS)
 	}
 	if len(r.holders) > 0 {
 		r.dueMS = min(r.dueMS, m.now+60_000)

@@ -57,8 +57,19 @@ func (m *model) erase(q *modelQueue, r *fsmpb.Receipt) (code string) {
 // pauseAfterErasure keeps the ready successors of an erased FIFO job from their workers. erased can be nil.
 func (m *model) pauseAfterErasure(q *modelQueue, erased *modelMessage) {
 	isSuccessor := func(x *modelMessage) bool { return x.group == erased.group && x.place == "ready" }
-	if erased != nil && erased.group != "" && q.settings.Fifo != 0 && slices.ContainsFunc(q.messages, isSuccessor) {
+	if erased == nil || erased.group == "" || q.settings.Fifo == 0 {
+		return
+	}
+	r := cmp.Or(q.groupRates[erased.group], &modelGroupRate{})
+	switch hasMore := slices.ContainsFunc(q.messages, isSuccessor); {
+	case hasMore && m.level < erasurePauseLevel:
 		m.pauseBy(q, erased, &fsmpb.PauseRequest{Group: true, Seconds: 60})
+	case hasMore:
+		r.erasureMS, q.groupRates[erased.group] = m.now+60_000, r
+		m.lookAtGroup(q, erased.group)
+	case r.erasureMS != 0:
+		r.erasureMS = 0
+		m.lookAtGroup(q, erased.group)
 	}
 }
 

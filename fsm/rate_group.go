@@ -66,6 +66,11 @@ func (s *state) reviewGroup(q *queue, hash uint64, r *fsmpb.GroupRate) {
 	if s.reviewPause(q, hash, r); r.Pause != nil {
 		due = r.Pause.UntilMs
 	}
+	if r.ErasureMs != 0 && r.ErasureMs <= s.Now {
+		r.ErasureMs = 0
+		s.blockGroup(q, hash, r)
+	}
+	due = queuestate.Earliest(due, r.ErasureMs)
 	if len(r.Holders) > 0 {
 		due = queuestate.Earliest(due, s.Now+keyRecheck.Milliseconds())
 	}

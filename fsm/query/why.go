@@ -84,7 +84,7 @@ func (v *View) blocker(q *fsmpb.Queue, g *fsmpb.Group, m *jobstate.Message, job 
 	case m.Group == "" && q.PlainPause != nil:
 		return reason(errcode.BlockedByGroupPause, q.PlainPause.UntilMs, q.PlainPause.Job)
 	case g.GetPaused():
-		return reason(errcode.BlockedByGroupPause, groupRate.GetPause().GetUntilMs(), groupRate.GetPause().GetJob())
+		return reason(errcode.BlockedByGroupPause, max(groupRate.GetPause().GetUntilMs(), groupRate.GetErasureMs()), groupRate.GetPause().GetJob())
 	case queuestate.RoomBesideTargets(q) == 0:
 		return reason(errcode.BlockedByFullTarget, 0, 0)
 	case rules.IsFIFO() && g.GetHeld() > 0:

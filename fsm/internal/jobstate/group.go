@@ -100,7 +100,7 @@ func (g *Group) Fill(items []ReadyMessage) {
 	}
 }
 
-// IsBlocked reports whether the pause or the holders in r keep a group from delivering. r can be nil.
+// IsBlocked reports whether a pause or the holders in r keep a group from delivering. r can be nil.
 func (g *Group) IsBlocked(r *fsmpb.GroupRate) bool {
-	return r.GetPause() != nil || len(r.GetHolders()) > 0 && (len(g.Rec.First) == 0 || !PassesHold(g.At(0).Priority))
+	return r.GetPause() != nil || r.GetErasureMs() != 0 || len(r.GetHolders()) > 0 && (len(g.Rec.First) == 0 || !PassesHold(g.At(0).Priority))
 }

@@ -235,7 +235,7 @@ func (v *queueVerifier) groupRates() {
 		}
 		if r.Pause != nil {
 			paused++
-		} else if len(r.Recent)+len(r.Line)+len(r.Holders) == 0 {
+		} else if len(r.Recent)+len(r.Line)+len(r.Holders) == 0 && r.ErasureMs == 0 {
 			v.damaged(key)
 		}
 		if !v.has(&v.reached.timeline, store.TimelineKey(v.id, byte(queuestate.Rated), r.DueMs, store.Number(key)), nil) {
