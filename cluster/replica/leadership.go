@@ -59,7 +59,7 @@ func (r *Replica) lead(ctx context.Context) (*Leadership, error) {
 	l := &Leadership{r: r, term: r.raft.CurrentTerm(), due: make(chan struct{}, 1), woken: make(chan struct{}, 1), toWake: map[string]bool{}}
 	l.planned = make(chan struct{}, 1)
 	l.tasks = tasks{known: map[uint64]*taskProgress{}, turn: make(chan struct{}, 1)}
-	l.waits.bySubject, l.waits.signal = map[fsm.Subject][]*Wait{}, make(chan struct{}, 1)
+	l.waits.init()
 	l.ctx, l.end = context.WithCancel(ctx)
 	l.reads.confirm = l.confirmQuorum
 	target, certain, err := l.SampleClocks()
@@ -93,7 +93,8 @@ func (r *Replica) lead(ctx context.Context) (*Leadership, error) {
 	go l.slewClock()
 	go l.deleteIdleQueues()
 	go l.wakePolls()
-	go l.lookWhenWoken()
+	go l.lookWhenWoken(&l.waits.followers)
+	go l.lookWhenWoken(&l.waits.others)
 	l.startTasks()
 	return l, nil
 }

@@ -65,14 +65,19 @@ func (l *Leadership) Read(q *fsmpb.Query, respond func(*fsmpb.QueryResult, *errc
 			respond(nil, err)
 			return
 		}
-		// These can take longer, and other reads share the quorum check. A key can have had many jobs, and the
-		// details of a queue and the explanation of a wait can examine thousands.
-		if peek := q.GetPeekMessages(); query.ReadsMuch(q) || peek.GetKey() != "" || peek.GetExplain() || q.GetGetQueue() != nil {
-			go l.query(q, respond)
-			return
-		}
-		l.query(q, respond)
+		l.answer(q, respond)
 	})
+}
+
+// answer runs a query after its quorum check, on the goroutine that all reads share.
+func (l *Leadership) answer(q *fsmpb.Query, respond func(*fsmpb.QueryResult, *errcode.Error)) {
+	// These can take longer. A key can have had many jobs, and the details of a queue and the
+	// explanation of a wait can examine thousands.
+	if peek := q.GetPeekMessages(); query.ReadsMuch(q) || peek.GetKey() != "" || peek.GetExplain() || q.GetGetQueue() != nil {
+		go l.query(q, respond)
+		return
+	}
+	l.query(q, respond)
 }
 
 func (l *Leadership) query(q *fsmpb.Query, respond func(*fsmpb.QueryResult, *errcode.Error)) {

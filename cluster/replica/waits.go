@@ -8,6 +8,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/limits"
+	"github.com/fastqueue/fastqueue/fsm/query"
 )
 
 // Wait is a query that the leader holds until its job or set has ended (see fsm/wait.go). Followers could not do that in time, because
@@ -28,10 +29,29 @@ type waits struct {
 	mu        sync.Mutex
 	bySubject map[fsm.Subject][]*Wait
 	count     int
-	woken     []*Wait
 	closed    bool
-	signal    chan struct{} // holds a token while woken is not empty
+
+	// One write can wake thousands of followers, each of which then reads up to 256 KiB of output.
+	// So they have a line of their own, and results do not wait for them.
+	followers, others wokenLine
 }
+
+// wokenLine has the waits at which one goroutine must look. Queues take turns, so that the callers of
+// one queue delay those of another by a single look. The mutex of waits guards it.
+type wokenLine struct {
+	byQueue map[string][]*Wait // waits for sets count as one queue
+	turns   []string           // the keys of byQueue, beginning with the next one
+	signal  chan struct{}      // gets a token with each new wait
+}
+
+func (all *waits) init() {
+	all.bySubject = map[fsm.Subject][]*Wait{}
+	for _, line := range []*wokenLine{&all.followers, &all.others} {
+		line.byQueue, line.signal = map[string][]*Wait{}, make(chan struct{}, 1)
+	}
+}
+
+func (w *Wait) followsOutput() bool { return query.ReadsOutput(w.Query) }
 
 // Wait responds to a query when its wait is over. It begins to wait before it looks at the state, so it misses no change.
 func (l *Leadership) Wait(w *Wait) {
@@ -40,13 +60,10 @@ func (l *Leadership) Wait(w *Wait) {
 		if err == nil {
 			held, err = l.waits.add(w, func() { l.EndWait(w) })
 		}
-		switch {
-		case err != nil:
+		if err != nil {
 			w.Respond(nil, err)
-		case held:
-			l.look(w)
-		default:
-			l.query(w.Query, w.Respond)
+		} else if !held {
+			l.answer(w.Query, w.Respond)
 		}
 	})
 }
@@ -73,21 +90,21 @@ func (l *Leadership) look(w *Wait) {
 	}
 }
 
-// lookWhenWoken runs the queries whose subjects have changed, until the term ends.
-func (l *Leadership) lookWhenWoken() {
+// lookWhenWoken runs the queries of a line, until the term ends.
+func (l *Leadership) lookWhenWoken(line *wokenLine) {
 	for {
 		select {
-		case <-l.waits.signal:
+		case <-line.signal:
 		case <-l.ctx.Done():
 			return
 		}
-		for _, w := range l.waits.takeWoken() {
+		for w := l.waits.next(line); w != nil; w = l.waits.next(line) {
 			l.look(w)
 		}
 	}
 }
 
-// add holds a query, and calls end after its time. It returns false if the wait is over already.
+// add holds a query, wakes it for its first look, and calls end after its time. It returns false if the wait is over already.
 func (all *waits) add(w *Wait, end func()) (bool, *errcode.Error) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -104,6 +121,7 @@ func (all *waits) add(w *Wait, end func()) (bool, *errcode.Error) {
 	all.bySubject[subject] = append(all.bySubject[subject], w)
 	all.count++
 	w.timer = time.AfterFunc(time.Duration(min(w.Query.WaitMs, limits.MaxWait.Milliseconds()))*time.Millisecond, end)
+	all.mark(w)
 	return true, nil
 }
 
@@ -138,45 +156,64 @@ func (all *waits) wake(c fsm.Changes) {
 		return
 	}
 	for _, subject := range c.Subjects {
-		all.mark(all.bySubject[subject])
+		all.mark(all.bySubject[subject]...)
 	}
 	for _, number := range c.Outputs {
 		for _, w := range all.bySubject[fsm.Subject{Number: number}] {
-			if w.Query.GetPeekMessages().OutputAfter != nil { // the others would read the whole job each time
-				all.mark([]*Wait{w})
+			if w.followsOutput() { // the others would read the whole job each time
+				all.mark(w)
 			}
 		}
 	}
 	if c.All {
 		for _, some := range all.bySubject {
-			all.mark(some)
+			all.mark(some...)
 		}
 	}
-	if len(all.woken) > 0 {
+}
+
+// mark adds waits to their lines, unless they are there already.
+func (all *waits) mark(some ...*Wait) {
+	for _, w := range some {
+		if w.isWoken {
+			continue
+		}
+		w.isWoken = true
+		line, queue := &all.others, w.Query.GetPeekMessages().GetQueue()
+		if w.followsOutput() {
+			line = &all.followers
+		}
+		if len(line.byQueue[queue]) == 0 {
+			line.turns = append(line.turns, queue)
+		}
+		line.byQueue[queue] = append(line.byQueue[queue], w)
 		select {
-		case all.signal <- struct{}{}:
+		case line.signal <- struct{}{}:
 		default: // lookWhenWoken has not taken the last token yet
 		}
 	}
 }
 
-func (all *waits) mark(some []*Wait) {
-	for _, w := range some {
-		if !w.isWoken {
-			w.isWoken, all.woken = true, append(all.woken, w)
-		}
-	}
-}
-
-func (all *waits) takeWoken() []*Wait {
+// next takes the next wait from a line, or returns nil. It skips those that have ended.
+func (all *waits) next(line *wokenLine) *Wait {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	woken := all.woken
-	all.woken = nil
-	for _, w := range woken {
+	for len(line.turns) > 0 {
+		queue := line.turns[0]
+		woken := line.byQueue[queue]
+		w := woken[0]
+		woken[0], line.turns = nil, line.turns[1:]
+		if len(woken) == 1 {
+			delete(line.byQueue, queue)
+		} else {
+			line.byQueue[queue], line.turns = woken[1:], append(line.turns, queue)
+		}
 		w.isWoken = false
+		if !w.isOver {
+			return w
+		}
 	}
-	return woken
+	return nil
 }
 
 // close rejects all queries, whose nodes then ask the next leader.

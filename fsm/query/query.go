@@ -22,9 +22,15 @@ func ReadsMuch(q *fsmpb.Query) bool {
 	case *fsmpb.Query_CheckPrincipal:
 		return op.CheckPrincipal.GetAdmins()
 	case *fsmpb.Query_PeekMessages:
-		return !isSingle(op.PeekMessages)
+		return !isSingle(op.PeekMessages) || ReadsOutput(q)
 	}
 	return true
+}
+
+// ReadsOutput reports whether a query asks for the output of a job.
+func ReadsOutput(q *fsmpb.Query) bool {
+	peek := q.GetPeekMessages()
+	return peek != nil && peek.OutputAfter != nil
 }
 
 // Query reads the committed state. The caller makes sure that this state is recent enough. Frequent
@@ -165,6 +171,9 @@ func (t *readTurns) Take(p *fsmpb.Principal) (end func()) {
 func (rd *Reader) TurnsOf(q *fsmpb.Query) *readTurns {
 	if q.GetSearchJobs() != nil {
 		return &rd.searches
+	}
+	if ReadsOutput(q) {
+		return &rd.outputs
 	}
 	return &rd.peeks
 }

@@ -21,7 +21,7 @@ type Reader struct {
 	views  sync.RWMutex // each open View holds a read lock
 	closed bool         // protected by views
 
-	peeks, searches readTurns // searches have their own turns, so that they block no other query
+	peeks, searches, outputs readTurns // searches and output have their own turns, so that they block no other query
 }
 
 // Sources are all that a reader can see of a state machine.
