@@ -156,7 +156,7 @@ func (a *Authenticator) readCredential(ctx context.Context, r *http.Request) (Ca
 	}
 	if claims.Subject != nil {
 		c.Method, c.ID, c.Expires = ByIssuer, access.SubjectID(claims.Subject), claims.Expires
-		c.principal = &fsmpb.Principal{Subject: claims.Subject, SigningKey: claims.Key}
+		c.principal = &fsmpb.Principal{Subject: claims.Subject, Family: claims.Family, SigningKey: claims.Key}
 		return c, nil
 	}
 	c.ID, c.Expires = claims.User, claims.Expires

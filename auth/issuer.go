@@ -5,12 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"time"
 
 	"github.com/coreos/go-oidc/v3/oidc"
 	"github.com/golang-jwt/jwt/v5"
 
+	"github.com/fastqueue/fastqueue/fsm/access"
 	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
@@ -124,5 +126,7 @@ func (a *Authenticator) signSubject(ctx context.Context, subject *fsmpb.Subject,
 	if len(all) == 0 {
 		return "", &errcode.Error{Code: CodeInternal, Cause: errors.New("the cluster has no signing key")}
 	}
-	return SignAccess(all[len(all)-1], Claims{Name: subject.Name, Subject: subject}, a.cluster.Now().UnixMilli(), life)
+	now := a.cluster.Now()
+	login := access.SubjectLogin(now.Add(life).UnixMilli(), rand.Uint64())
+	return SignAccess(all[len(all)-1], Claims{Name: subject.Name, Subject: subject, Family: login}, now.UnixMilli(), life)
 }

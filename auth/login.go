@@ -99,7 +99,8 @@ func (a *Authenticator) LoginBrowser(ctx context.Context, user *fsmpb.Principal)
 
 // Logout revokes the login of the caller's access token.
 func (c *Caller) Logout(ctx context.Context) error {
-	_, err := c.Propose(ctx, &fsmpb.Command{Op: &fsmpb.Command_Logout{Logout: &fsmpb.Logout{User: c.principal.GetUser(), Family: c.principal.GetFamily()}}})
+	logout := &fsmpb.Logout{User: c.principal.GetUser(), Family: c.principal.GetFamily(), OfSubject: c.principal.GetSubject() != nil}
+	_, err := c.Propose(ctx, &fsmpb.Command{Op: &fsmpb.Command_Logout{Logout: logout}})
 	return err
 }
 

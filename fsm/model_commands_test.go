@@ -333,6 +333,9 @@ func (s *speaker) userCommand(t *rapid.T) *fsmpb.Command {
 		c.Op = &fsmpb.Command_Login{Login: &fsmpb.Login{User: latest(t, "user", s.users)}}
 	case n < 42:
 		c.Op = &fsmpb.Command_RefreshToken{RefreshToken: &fsmpb.RefreshToken{User: family.User, Family: family.Id, Generation: family.Generation}}
+	case n < 46 && len(s.subjects) > 0 && s.model.level == MaxLevel:
+		c.Principal = loginOf(s.subjects[len(s.subjects)-1])
+		c.Op = &fsmpb.Command_Logout{Logout: &fsmpb.Logout{Family: c.Principal.Family, OfSubject: true}}
 	case n < 50:
 		c.Op = &fsmpb.Command_Logout{Logout: &fsmpb.Logout{User: family.User, Family: family.Id}}
 	case n < 65:

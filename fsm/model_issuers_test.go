@@ -99,5 +99,10 @@ func (s *speaker) subject(t *rapid.T) *fsmpb.Principal {
 		}
 		s.subjects = append(s.subjects, subject)
 	}
-	return &fsmpb.Principal{Subject: latest(t, "which subject", s.subjects)}
+	return loginOf(latest(t, "which subject", s.subjects))
+}
+
+// loginOf gives a subject one login for each number of rules. These logins outlast every test.
+func loginOf(subject *fsmpb.Subject) *fsmpb.Principal {
+	return &fsmpb.Principal{Subject: subject, Family: access.SubjectLogin(1<<43, uint64(len(subject.Rules)))}
 }

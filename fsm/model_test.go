@@ -22,6 +22,8 @@ type model struct {
 
 	level uint32 // of the cluster
 
+	logouts [][2]uint64 // the logins of subjects that have ended, with the IDs of the subjects
+
 	sights map[string]string // what each version that a peek has shown stands for
 
 	listened  int  // bytes for subscribers that do not block, in this send or delete

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/fastqueue/fastqueue/fsm/access"
 	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
@@ -57,6 +58,9 @@ func (m *model) carryOut(c *fsmpb.Command) *fsmpb.Result {
 	case *fsmpb.Command_RefreshToken:
 		return m.refresh(op.RefreshToken)
 	case *fsmpb.Command_Logout:
+		if op.Logout.OfSubject {
+			m.logouts = append(m.logouts, [2]uint64{op.Logout.Family, access.SubjectID(c.Principal.Subject)})
+		}
 		m.logout(op.Logout.User, op.Logout.Family)
 		return &fsmpb.Result{}
 	case *fsmpb.Command_ChangePassword:
@@ -204,6 +208,9 @@ func (m *model) identify(p *fsmpb.Principal) *modelCaller {
 		return &modelCaller{id: k.Id, name: cmp.Or(k.Owner, k.Name), can: m.rightsOfKey(k), isKey: true, owner: k.Owner, queues: m.queues}
 	}
 	if p.GetSubject() != nil {
+		if slices.Contains(m.logouts, [2]uint64{p.Family, access.SubjectID(p.Subject)}) {
+			return nil
+		}
 		return m.subject(p.Subject)
 	}
 	if u := m.user(p); u != nil {

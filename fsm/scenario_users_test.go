@@ -56,6 +56,10 @@ func (s *scenario) userCommand(verb string, args []string, a arguments) string {
 	case "login":
 		return s.tokens(&fsmpb.Command{Op: &fsmpb.Command_Login{Login: &fsmpb.Login{User: s.user(args[0])}}})
 	case "logout":
+		if strings.Contains(args[0], "@") {
+			p := s.principal(args[0])
+			return s.outcomeOf(&fsmpb.Command{Principal: p, Op: &fsmpb.Command_Logout{Logout: &fsmpb.Logout{Family: p.Family, OfSubject: true}}})
+		}
 		f := s.families[s.index(args[0], "f", len(s.families))]
 		return s.outcome(&fsmpb.Command{Op: &fsmpb.Command_Logout{Logout: &fsmpb.Logout{User: f.User, Family: f.Id}}})
 	case "set-rights":
@@ -200,6 +204,11 @@ func (s *scenario) index(name, letter string, present int) int {
 func (s *scenario) principal(name string) *fsmpb.Principal {
 	if key, ok := strings.CutPrefix(name, "sqs:"); ok {
 		return access.SQSPrincipal(s.principal(key).ApiKey)
+	}
+	if subject, hour, ok := strings.Cut(name, "/"); ok && strings.Contains(subject, "@") { // a login that expires at this hour
+		p, n := s.principal(subject), s.index(hour, "h", 1_000)+1
+		p.Family = access.SubjectLogin(int64(n)*3_600_000, 0)
+		return p
 	}
 	if id, groups, ok := strings.Cut(name, "@"); ok {
 		return s.subject(name, id, strings.Split(groups, ","))

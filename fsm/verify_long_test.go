@@ -20,7 +20,7 @@ func TestVerifyFindsDamageOfEveryRecord(t *testing.T) {
 		// Nothing but a timer refers to some records.
 		isReleased := key[0] == 'F' && store.Number([]byte(key)) != 0 &&
 			len(s.records[string(store.FamilyKey(store.LinkParent([]byte(key))))]) == 0
-		if !isReleased && !strings.Contains("IQabjly", key[:1]) && key != string(store.QueueKey("ordered")) && key != string(store.QueueKey("purged")) {
+		if !isReleased && !strings.Contains("IQVabjly", key[:1]) && key != string(store.QueueKey("ordered")) && key != string(store.QueueKey("purged")) {
 			s.finds("", records{key: nil})
 		}
 		isLeft := strings.HasPrefix(key, string(store.StepKey(s.fsm.state.queues["gone"].Rec.Id, 0, 0)[:9]))

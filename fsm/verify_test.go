@@ -65,6 +65,7 @@ task delete other
 schedule nightly q report next=1h
 create-api-key ci can=send:q days=1
 put-issuer company web/send:q
+logout ada@web/h8
 session n1-1 nonce=a
 send other numbered session=e1 number=1
 merged other s/1 1:send:a

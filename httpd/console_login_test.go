@@ -11,6 +11,7 @@ import (
 	"net/http/cookiejar"
 	"net/http/httptest"
 	"net/url"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -22,6 +23,7 @@ import (
 	"golang.org/x/oauth2"
 
 	"github.com/fastqueue/fastqueue/auth"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 )
 
 // loginProvider is a small OpenID Connect provider, and a server that trusts it as the issuer sso.
@@ -181,6 +183,24 @@ func TestLoginThroughAnIssuerEnds(t *testing.T) {
 	admin.open("/console/access", "do=delete-issuer&name=sso&confirmed=yes", 400, "Type sso to confirm")
 	admin.open("/console/access", "do=delete-issuer&name=sso&confirmed=yes&typed=sso", 303, "")
 	admin.isAnonymous()
+}
+
+func TestLogoutRevokesALoginThroughAnIssuer(t *testing.T) {
+	p := newLoginProvider(t)
+	leaves, stays, copied := p.loggedIn("root"), p.loggedIn("root"), p.visitor()
+	site := &url.URL{Scheme: "https", Host: "queue.example", Path: "/console"}
+	cookies := leaves.jar.Cookies(site)
+	copied.jar.SetCookies(site, cookies)
+	copied.open("/console/queues", "", 200, "sso:ada")
+
+	leaves.open("/console", "do=logout", 303, "/console/login")
+	copied.isAnonymous()
+	i := slices.IndexFunc(cookies, func(c *http.Cookie) bool { return strings.HasPrefix(c.Value, "ey") })
+	p.as(cookies[i].Value, func() {
+		p.expectError(p.do("POST", "/v1/auth/api-keys", `{"name":"k","can":["manage *"]}`), 401, errcode.Unauthenticated)
+	})
+	stays.open("/console/queues", "", 200, "sso:ada")
+	p.loggedIn("root").open("/console/queues", "", 200, "sso:ada")
 }
 
 func TestLoginThroughAnIssuerLeadsOnlyToTheConsole(t *testing.T) {

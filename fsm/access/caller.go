@@ -76,6 +76,9 @@ func (a *Accounts) identify(p *fsmpb.Principal) (Caller, *fsmpb.Error) {
 		return a.KeyCaller(k), nil
 	}
 	if p.GetSubject() != nil {
+		if HasLoggedOut(a.Batch.Get, p) {
+			return Caller{}, Unauthenticated(p)
+		}
 		return SubjectCaller(a.Issuers, a.Keys, p)
 	}
 	if u := a.userOf(p); u != nil {

@@ -10,7 +10,8 @@
 //   - A new password revokes the logins of a user (user.go).
 //   - API keys belong to nobody, and they cannot have the right admin (api_key.go). Those of early
 //     releases have an owner (api_key_owner.go).
-//   - A trusted issuer grants rights to the subjects of its tokens (issuer.go).
+//   - A trusted issuer grants rights to the subjects of its tokens (issuer.go). Of their logins to the
+//     console, only the logouts are stored (issuer_login.go).
 //   - Self-registered users share only their own queues (self_registered.go).
 //   - A join key lets a node join the cluster (join_key.go).
 //

@@ -6,6 +6,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/limits"
+	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
 // The logins of a user are part of the user record. Each one has a family of refresh tokens, and each refresh creates the next
@@ -76,7 +77,10 @@ func (a *Accounts) ApplyRefreshToken(c *fsmpb.RefreshToken) *fsmpb.Result {
 
 // ApplyLogout revokes a login by any of its refresh tokens. It succeeds if the login is already
 // revoked.
-func (a *Accounts) ApplyLogout(c *fsmpb.Logout) *fsmpb.Result {
+func (a *Accounts) ApplyLogout(p *fsmpb.Principal, c *fsmpb.Logout) *fsmpb.Result {
+	if c.OfSubject {
+		return a.logOutSubject(p.GetSubject(), c.Family)
+	}
 	u := a.UserIDs[c.User]
 	if i := loginIndex(u, c.Family); i >= 0 {
 		a.endLogin(u, i)
@@ -108,8 +112,9 @@ func loginResult(u *fsmpb.User, id, generation uint64, rotatedMS int64) *fsmpb.R
 	}}}
 }
 
-// RevokeLogins ends the logins of all users.
+// RevokeLogins ends the logins of all users, and forgets the logouts of subjects. Call it when all signing keys are new.
 func (a *Accounts) RevokeLogins() {
+	a.Batch.DeleteRange(store.Logouts())
 	for _, u := range a.Users {
 		u.Logins = nil
 		a.SaveUser(u)

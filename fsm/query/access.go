@@ -29,6 +29,9 @@ func (v *View) caller(p *fsmpb.Principal) (access.Caller, *fsmpb.Error) {
 		return access.Caller{}, access.Unauthenticated(p)
 	}
 	if p.GetSubject() != nil {
+		if access.HasLoggedOut(v.Get, p) {
+			return access.Caller{}, access.Unauthenticated(p)
+		}
 		return access.SubjectCaller(v.reader.published.Issuers.Load(), v.reader.Keys(), p)
 	}
 	u := v.User(p.GetName())

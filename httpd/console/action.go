@@ -280,13 +280,12 @@ func (p *page) takeToast() {
 	}
 }
 
-// logout ends the login on all nodes. Without a leader, only this browser forgets it. The cluster has no record of a login through an
-// issuer, so it cannot revoke one.
+// logout ends the login on all nodes. If the cluster cannot do that, only this browser forgets it, and the next page says so.
 func (p *page) logout() (next string) {
 	ctx, cancel := context.WithTimeout(p.ctx, 2*leaderWait)
 	defer cancel()
 	p.setCookie(CookieName(p.Cluster.ClusterID), "", -time.Second)
-	if p.User.GetIssuer() == "" && p.Caller.Logout(ctx) != nil {
+	if p.Caller.Logout(ctx) != nil {
 		return link("/login", "logout", "local")
 	}
 	return link("/login")

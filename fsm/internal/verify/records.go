@@ -106,6 +106,11 @@ func (v *verifier) callers() {
 	for _, issuer := range v.s.Accounts.Issuers.Issuers {
 		v.hasID("the issuer "+issuer.Name, issuer.Id)
 	}
+	v.each(between(store.Logouts()), func(key, value []byte) {
+		if len(key) != len(store.LogoutKey(0, 0)) || len(value) > 0 {
+			v.damaged(key)
+		}
+	})
 	for _, id := range sortedKeys(v.s.Clients) {
 		name, c := fmt.Sprint("the client session ", id), v.s.Clients[id]
 		v.hasID(name, id)

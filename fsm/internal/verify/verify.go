@@ -243,7 +243,7 @@ var (
 	otherTables    = [][]byte{
 		store.QueueKey(""), store.SetKey(""), store.SetMessageKey(0), store.TaskKey(0), store.ScheduleKey(""), store.UserKey(""),
 		store.APIKey(nil), store.MemberKey(""), store.ScopeKey(0), store.ClientKey(0), store.AuditKey(0), store.Due{}.Key(),
-		store.OrphansKey(0), store.RemainsKey(0), store.FamilyKey(0), store.QuotaKey(""),
+		store.OrphansKey(0), store.RemainsKey(0), store.FamilyKey(0), store.QuotaKey(""), store.LogoutKey(0, 0),
 	}
 )
 
