@@ -65,7 +65,7 @@ func (m *model) record(r *fsmpb.AuditRecord) {
 			old.Messages += r.Messages
 			return
 		}
-		if old.Target == r.Target && old.Changes != nil && r.Changes != nil {
+		if m.level >= auditOrderLevel && r.Error == "" || old.Target == r.Target && old.Changes != nil && r.Changes != nil {
 			break
 		}
 	}

@@ -4548,7 +4548,7 @@ components:
           description: The first 100 messages that the requests have changed by their IDs.
         messages: {type: integer, format: int64, minimum: 1, description: The number of messages that were deleted or returned.}
         error: {type: string, description: The code of the error if the request was rejected.}
-        count: {type: integer, minimum: 1, description: Equal requests within a minute share a record.}
+        count: {type: integer, minimum: 1, description: 'Equal requests within a minute share a record, but successful ones only if no other record is between them.'}
         from: {type: string, description: The address of the client.}
         request_id: {type: string, description: The `X-Request-Id` of the first request.}
 

@@ -19,7 +19,7 @@ import (
 // The audit trail says who changed the cluster. It has a record of each command that needs the right manage or admin, also if
 // the command was rejected, and of changes that the cluster makes itself. action.go decides what is recorded.
 
-// Equal requests within repeatWindow share a record, if it is one of the last MaxRecent.
+// Equal requests within repeatWindow share a record. A rejection can join any of the last MaxRecent, because it has changed nothing.
 const (
 	repeatWindow = time.Minute
 	MaxRecent    = 100
@@ -74,7 +74,8 @@ func (t *Trail) Load(r txn.Scanner) (err error) {
 }
 
 // Record adds a record, or counts it in an earlier one. It sets the ID and the count of r, which goes to the client's node.
-func (t *Trail) Record(r *fsmpb.AuditRecord) {
+// With inOrder, a success joins only the newest record. After a create, a delete and a create, the last record is then a create.
+func (t *Trail) Record(r *fsmpb.AuditRecord, inOrder bool) {
 	for i, old := range slices.Backward(t.recent) {
 		if t.Now-old.TimeMs >= repeatWindow.Milliseconds() {
 			break
@@ -87,6 +88,9 @@ func (t *Trail) Record(r *fsmpb.AuditRecord) {
 			t.recent[i], r.Id, r.Count = old, old.Id, old.Count
 			t.Batch.Set(store.AuditKey(old.Id), t.Encode(old))
 			return
+		}
+		if inOrder && r.Error == "" {
+			break
 		}
 		if old.Target == r.Target && len(old.Changes) > 0 && len(r.Changes) > 0 {
 			break // after a pause, a resume and a pause, the last record must be a pause

@@ -24,7 +24,7 @@ func NewAuditCommand() *cobra.Command {
 		Long: `Show who changed the cluster, from oldest to newest. Only admins can do this.
 
 The audit trail has each request that needs the right manage or admin, also if it was rejected, and each backup, new leader and new
-node. Sending and receiving messages is not recorded. Equal requests within a minute share a line.`,
+node. Sending and receiving messages is not recorded. Equal requests in a row share a line.`,
 		Example: `  fastqueue audit --queue invoices
   fastqueue audit --by lena --follow`,
 		Args: cobra.NoArgs,
