@@ -35,6 +35,9 @@ func (m *model) command(c *fsmpb.Command) *fsmpb.Result {
 		r.Messages, r.Changes = 0, nil
 	} else {
 		r.Jobs = m.namedAndChanged(c, result)
+		if m.level >= auditChangesLevel && (c.GetCreateApiKey() == nil || result.GetApiKey().Owner == "") {
+			r.TargetKey = result.GetApiKey().GetId() + c.GetDeleteApiKey().GetId()
+		}
 	}
 	for _, e := range append(result.GetDelete().GetErrors(), result.GetReceive().GetDeleteErrors()...) {
 		if e.Code == "" {
@@ -58,7 +61,7 @@ func (m *model) record(r *fsmpb.AuditRecord) {
 			break
 		}
 		if old.By == r.By && old.ApiKey == r.ApiKey && old.Action == r.Action && old.Error == r.Error && (old.Target == r.Target || anyTarget) &&
-			slices.Equal(old.Changes, r.Changes) {
+			slices.Equal(old.Changes, r.Changes) && old.TargetKey == r.TargetKey {
 			old.Jobs = append(old.Jobs, r.Jobs...)
 			old.Jobs = old.Jobs[:min(len(old.Jobs), 100)]
 			old.Count++
@@ -243,6 +246,9 @@ func (m *model) addChanges(r *fsmpb.AuditRecord, c *fsmpb.Command) {
 			r.Changes = []string{"paused=" + strconv.FormatBool(next.Paused)}
 		}
 	}
+	if m.level >= auditChangesLevel {
+		m.addChangesOfRecords(r, c)
+	}
 	_, object, _ := strings.Cut(r.Action, "_")
 	switch {
 	case r.Changes == nil:
@@ -250,6 +256,28 @@ func (m *model) addChanges(r *fsmpb.AuditRecord, c *fsmpb.Command) {
 		r.Action = "pause_" + object
 	case len(without(r.Changes, []string{"paused=0", "paused=false", "lift_pauses=true"})) == 0:
 		r.Action = "resume_" + object
+	}
+}
+
+// addChangesOfRecords compares a command with the record that it will change.
+func (m *model) addChangesOfRecords(r *fsmpb.AuditRecord, c *fsmpb.Command) {
+	switch op := c.Op.(type) {
+	case *fsmpb.Command_RegisterUser:
+		r.Changes = audit.RightChanges(nil, op.RegisterUser.Can)
+	case *fsmpb.Command_SetRights:
+		r.Changes = audit.RightChanges(m.users[op.SetRights.Name].GetCan(), op.SetRights.Can)
+	case *fsmpb.Command_CreateApiKey:
+		r.Changes = audit.RightChanges(nil, op.CreateApiKey.Can)
+	case *fsmpb.Command_UpdateApiKey:
+		if i := slices.IndexFunc(m.keys, func(k *fsmpb.APIKey) bool { return k.Id == op.UpdateApiKey.Id }); i >= 0 {
+			r.Changes = audit.KeyChanges(m.keys[i], op.UpdateApiKey)
+		}
+	case *fsmpb.Command_PutIssuer:
+		r.Changes = audit.IssuerChanges(m.issuers[op.PutIssuer.Name], op.PutIssuer)
+	case *fsmpb.Command_PutQuota:
+		r.Changes = audit.QuotaChanges(op.PutQuota)
+	case *fsmpb.Command_UpdateSchedule:
+		r.Changes = audit.ScheduleChanges(m.schedules[op.UpdateSchedule.Schedule.Name], op.UpdateSchedule.Schedule)
 	}
 }
 

@@ -262,6 +262,9 @@ func (s *scenario) describeKey(k *fsmpb.APIKey) string {
 
 func (s *scenario) describeAudit(r *fsmpb.AuditRecord) string {
 	line := fmt.Sprintf("%d %s: %s %s %s", r.Id, s.ago(r.TimeMs), cmp.Or(r.By, "the cluster"), r.Action, r.Target)
+	if r.TargetKey != 0 {
+		line += fmt.Sprintf(" k%d", 1+slices.IndexFunc(s.keys, func(k *fsmpb.APIKey) bool { return k.Id == r.TargetKey }))
+	}
 	for _, change := range r.Changes {
 		line += " " + change
 	}

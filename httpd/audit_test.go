@@ -56,6 +56,36 @@ func TestAuditTrail(t *testing.T) {
 	}
 }
 
+func TestAuditTrailFindsAKeyAUserAndAnAction(t *testing.T) {
+	a := newStateAPI(t)
+	const newKey = `{"name":"shop","can":["manage q"]}`
+	first, second := a.must("POST", "/v1/auth/api-keys", newKey), a.must("POST", "/v1/auth/api-keys", newKey)
+	a.as(first.text("key"), func() { a.must("POST", "/v1/queues", `{"name":"q"}`) })
+	a.must("DELETE", "/v1/auth/api-keys/"+first.text("id"), "")
+	a.must("POST", "/v1/auth/register", `{"username":"shop","password":"12345678","can":["send q"]}`)
+
+	for query, want := range map[string]string{
+		"api_key_id=" + first.text("id"):  "create_api_key create_queue delete_api_key",
+		"api_key_id=" + second.text("id"): "create_api_key",
+		"user=shop":                       "create_user",
+		"user=admin&action=create_user":   "create_user",
+		"action=create_api_key":           "create_api_key create_api_key",
+		"action=create_api_key&limit=1":   "create_api_key",
+		"action=purge":                    "",
+	} {
+		var actions []string
+		for _, r := range a.must("GET", "/v1/audit?"+query, "").fields["records"].([]any) {
+			actions = append(actions, r.(map[string]any)["action"].(string))
+		}
+		if got := strings.Join(actions, " "); got != want {
+			t.Errorf("%s finds %q, want %q", query, got, want)
+		}
+	}
+	a.expectError(a.do("GET", "/v1/audit?api_key_id=shop", ""), 400, errcode.Invalid)
+	a.wantIn("GET", "/v1/audit?action=delete_api_key", "", 200, `"target_api_key_id":"`+first.text("id")+`"`)
+	a.wantIn("GET", "/v1/audit?user=shop", "", 200, `"changes":["granted=send q"]`)
+}
+
 // A backup must work without a leader. Only the log of the node then says who has it.
 func TestStaleBackupsAreLogged(t *testing.T) {
 	a := newStateAPI(t)

@@ -61,11 +61,16 @@ func TestAuditTrailSaysWhoPausedAndWhichJob(t *testing.T) {
 	const pause, setting = "paused the queue", "changed the queue: max_length=7"
 	for filter, want := range map[string][2]bool{
 		"queue=q": {true, true}, "by=bob+": {true, false}, "queue=q&since=5m": {false, true}, "until=5m": {true, false}, "queue=other-1": {},
+		"user=bob": {true, false}, "action=update_queue": {false, true}, "key=99": {},
 	} {
 		page := v.open("/console/access?"+filter, "", 200, "").Body.String()
+		_, page, _ = strings.Cut(page, ">Filter</button>") // the filter names all actions
 		if got := [2]bool{strings.Contains(page, pause), strings.Contains(page, setting)}; got != want {
 			t.Errorf("%s shows the pause and the setting: %v", filter, got)
 		}
 	}
 	v.open("/console/access?since=soon", "", 200, "Enter a time such as")
+	key := a.must("POST", "/v1/auth/api-keys", `{"name":"shop","can":["send q"]}`).text("id")
+	v.open("/console/access?key="+key, "", 200, "created a key: granted send q")
+	v.open("/console/access", "", 200, ">#"+key+"</a>")
 }

@@ -2120,6 +2120,18 @@ paths:
           in: query
           description: Only the requests that concern this queue.
           schema: {type: string}
+        - name: user
+          in: query
+          description: Only the requests of this user, and those that change this user.
+          schema: {type: string}
+        - name: api_key_id
+          in: query
+          description: Only the requests of the API key with this ID, and those that have created, changed or revoked it.
+          schema: {type: string}
+        - name: action
+          in: query
+          description: Only the records with this `action`, such as `set_rights`.
+          schema: {type: string}
       responses:
         '200':
           description: The records, from oldest to newest.
@@ -4538,10 +4550,13 @@ components:
         api_key_id: {type: string, description: 'The ID of the API key. It is missing for users.'}
         action: {type: string, description: 'What the request does, such as `purge`.'}
         target: {type: string, description: 'The name of the queue, user, API key or node.'}
+        target_api_key_id: {type: string, description: 'The ID of the API key that the request has created, changed or revoked.'}
         changes:
           type: array
           items: {type: string}
-          description: The settings that the request has written, such as `max_length=100`. A switch of a queue is 0 or 1.
+          description: |
+            What the request has changed, such as `max_length=100`, `granted=send orders` or `revoked=admin`. A switch of a queue is 0 or 1.
+            Lists, messages and secrets have only their names.
         message_ids:
           type: array
           items: {type: string}

@@ -69,6 +69,14 @@ func (a *Accounts) issuerNamed(name string) (int, bool) {
 	return slices.BinarySearchFunc(a.Issuers.Issuers, name, func(i *fsmpb.Issuer, name string) int { return strings.Compare(i.Name, name) })
 }
 
+// Issuer returns the trusted issuer with a name, or nil.
+func (a *Accounts) Issuer(name string) *fsmpb.Issuer {
+	if i, found := a.issuerNamed(name); found {
+		return a.Issuers.Issuers[i]
+	}
+	return nil
+}
+
 // ApplyPutIssuer creates or replaces a trusted issuer. A rule with unchanged claims keeps its ID.
 func (a *Accounts) ApplyPutIssuer(c *fsmpb.Issuer) *fsmpb.Result {
 	isWrong := func(r *fsmpb.IssuerRule) bool { return len(r.Claims) == 0 || !rights.AreValid(r.Can, false) }

@@ -113,7 +113,7 @@ func (t *Trail) Record(r *fsmpb.AuditRecord, inOrder bool) {
 func (t *Trail) isRepeat(a, b *fsmpb.AuditRecord) bool {
 	isAtLimit := a.Error == errcode.LimitReached
 	return a.By == b.By && a.ApiKey == b.ApiKey && a.Action == b.Action && a.Error == b.Error && slices.Equal(a.Changes, b.Changes) &&
-		(a.Target == b.Target && a.Address == b.Address || a.Error == errcode.Forbidden || isAtLimit)
+		(a.Target == b.Target && a.TargetKey == b.TargetKey && a.Address == b.Address || a.Error == errcode.Forbidden || isAtLimit)
 }
 
 // scheduleExpiry schedules the expiry of the oldest record, unless it is the only one. The last record stays, because its ID

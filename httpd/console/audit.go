@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/fastqueue/fastqueue/fsm/audit"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -31,8 +32,24 @@ var auditWords = map[string]string{
 	"revoke_sqs_credential": "switched SQS off for a key", "put_issuer": "saved a trusted issuer", "delete_issuer": "deleted a trusted issuer",
 	"create_cluster": "started with its first node", "new_leader": "elected a leader", "join": "added or updated a node", "leave": "removed a node",
 	"remove_member": "asked to remove a node", "transfer_leadership": "asked for another leader", "raise_level": "enabled the features of a new level",
+	"put_quota": "set a quota", "delete_quota": "deleted a quota", "trim_finished": "removed finished jobs to free disk space",
+	"pause_cluster":     "paused the cluster",
 	"resume_cluster":    "ended the pause after the restore",
 	"create_join_token": "created a join token", "revoke_join_token": "revoked a join token", "rotate_keys": "rotated the keys", "backup": "made a backup",
+}
+
+var rightWords = strings.NewReplacer("granted=", "granted ", "revoked=", "revoked ")
+
+// auditAction is a choice in the filter of the audit trail.
+type auditAction struct{ Name, Words string }
+
+// AuditActions returns the actions in the order of their words.
+func (p *page) AuditActions() (all []auditAction) {
+	for name, words := range auditWords {
+		all = append(all, auditAction{name, words})
+	}
+	slices.SortFunc(all, func(a, b auditAction) int { return cmp.Compare(a.Words, b.Words) })
+	return all
 }
 
 // audit returns the newest records. Users who are not admins get none.
@@ -44,8 +61,9 @@ func (p *page) audit(query *fsmpb.ListAudit) (records []record, err error) {
 	found, err := p.read(&fsmpb.Query{Op: &fsmpb.Query_ListAudit{ListAudit: query}})
 	for _, r := range found.GetAudit().GetRecords() {
 		one := record{r, cmp.Or(auditWords[r.Action], strings.ReplaceAll(r.Action, "_", " ")), r.Target}
-		if strings.HasPrefix(r.Action, "update") && len(r.Changes) > 0 {
-			one.What += ": " + strings.Join(r.Changes, ", ")
+		isSaid := strings.HasPrefix(r.Action, "pause") || strings.HasPrefix(r.Action, "resume") || r.Action == "revoke_sqs_credential"
+		if len(r.Changes) > 0 && !isSaid {
+			one.What += ": " + rightWords.Replace(strings.Join(r.Changes, ", "))
 		}
 		for _, m := range p.Cluster.Members {
 			if m.ID == r.Target {
@@ -59,6 +77,7 @@ func (p *page) audit(query *fsmpb.ListAudit) (records []record, err error) {
 
 // auditFilter selects records. Zero values are no conditions.
 type auditFilter struct {
+	audit.Filter
 	By, Queue        string
 	Job              uint64
 	SinceMS, UntilMS int64
@@ -66,7 +85,7 @@ type auditFilter struct {
 }
 
 func (f *auditFilter) matches(r record) bool {
-	return (f.By == "" || r.By == f.By) && (f.Queue == "" || r.OfQueue && r.Target == f.Queue) &&
+	return f.Matches(r.AuditRecord) && (f.By == "" || r.By == f.By) && (f.Queue == "" || r.OfQueue && r.Target == f.Queue) &&
 		(f.Job == 0 || slices.Contains(r.Jobs, f.Job)) && (f.UntilMS == 0 || r.TimeMs <= f.UntilMS)
 }
 
@@ -93,6 +112,10 @@ func (p *page) searchAudit(f auditFilter) (found []record, err error) {
 func (p *page) auditTable() (trail table[record], problem string, err error) {
 	text := func(name string) string { return strings.TrimSpace(p.Query.Get(name)) }
 	f := auditFilter{By: text("by"), Queue: text("queue")}
+	f.Filter = audit.Filter{Action: text("action"), User: text("user"), Key: whole(strings.TrimPrefix(text("key"), "#"))}
+	if f.Key == 0 && text("key") != "" {
+		return trail, "Enter the number of a key, which each of its records shows.", nil
+	}
 	starts := p.Query["before"] // of this page and the earlier ones
 	if last := len(starts) - 1; last >= 0 {
 		f.BeforeID, trail.Previous = whole(starts[last]), p.With(append(each("before", starts[:last]), "before", "")...)

@@ -22,7 +22,7 @@ func TestAuditShowsWhoPurgedAQueue(t *testing.T) {
 	s.Refused(harness.ExitDenied, "forbidden", "queue", "purge", "jobs", "--yes", "--api-key-file", key)
 	s.Refused(harness.ExitDenied, "forbidden", "audit", "--api-key-file", key)
 
-	want := regexp.MustCompile(`(?m)^TIME .*\n.* admin +create_queue +jobs .*\n.* admin +purge +jobs +127\.0\.0\.1 +1 message *\n.* shop +purge +jobs +127\.0\.0\.1 +rejected: forbidden *\n$`)
+	want := regexp.MustCompile(`(?m)^TIME .*\n.* admin +create_queue +jobs .*\n.* admin +purge +jobs +127\.0\.0\.1 +1 message *\n.* shop \(key \d+\) +purge +jobs +127\.0\.0\.1 +rejected: forbidden *\n$`)
 	if got := s.OK("audit", "--queue", "jobs"); !want.MatchString(got) {
 		t.Errorf("the queue has the records\n%s", got)
 	}

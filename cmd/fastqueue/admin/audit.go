@@ -26,6 +26,7 @@ func NewAuditCommand() *cobra.Command {
 The audit trail has each request that needs the right manage or admin, also if it was rejected, and each backup, new leader and new
 node. Sending and receiving messages is not recorded. Equal requests in a row share a line.`,
 		Example: `  fastqueue audit --queue invoices
+  fastqueue audit --user lena --action set_rights
   fastqueue audit --by lena --follow`,
 		Args: cobra.NoArgs,
 	}, &out, func(c *cobra.Command, api *client.Client, _ []string) error {
@@ -61,6 +62,12 @@ node. Sending and receiving messages is not recorded. Equal requests in a row sh
 	cli.IgnoreSetting(f, "follow") // FASTQUEUE_FOLLOW is for workers
 	f.StringVar(&filter.By, "by", "", "show only what this user or API key did")
 	f.StringVar(&filter.Queue, "queue", "", "show only what concerns this queue")
+	f.StringVar(&filter.User, "user", "", "show only what this user did, and what changed this user")
+	f.StringVar(&filter.APIKeyID, "key-id", "", "show only what the API key with this ID did, and what changed it")
+	f.StringVar(&filter.Action, "action", "", "show only this action, such as set_rights")
+	for _, name := range []string{"user", "key-id", "action"} {
+		cli.IgnoreSetting(f, name) // a forgotten environment variable must not hide records
+	}
 	return c
 }
 
@@ -71,9 +78,17 @@ func printAudit(t *tabwriter.Writer, records []admin.AuditRecord, withTitle bool
 		fmt.Fprintf(t, line, "TIME", "BY", "ACTION", "TARGET", "FROM", "RESULT")
 	}
 	for _, r := range records {
-		fmt.Fprintf(t, line, cli.ShownTime(&r.Time), cli.OneLine(cmp.Or(r.By, "-")), r.Action,
-			cli.OneLine(cmp.Or(r.Target, "-")), cmp.Or(r.From, "-"), cli.OneLine(auditResult(&r)))
+		fmt.Fprintf(t, line, cli.ShownTime(&r.Time), withKeyID(r.By, r.APIKeyID), r.Action,
+			withKeyID(r.Target, r.TargetKeyID), cmp.Or(r.From, "-"), cli.OneLine(auditResult(&r)))
 	}
+}
+
+// withKeyID adds the ID of an API key to a name, because several keys can have the same one.
+func withKeyID(name, id string) string {
+	if id == "" {
+		return cli.OneLine(cmp.Or(name, "-"))
+	}
+	return fmt.Sprintf("%s (key %s)", cli.OneLine(name), id)
 }
 
 // auditResult says what is special about the requests of a record.

@@ -3,6 +3,7 @@ package access
 import (
 	"context"
 
+	"github.com/fastqueue/fastqueue/fsm/audit"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/jobid"
 	"github.com/fastqueue/fastqueue/httpd/internal/api"
@@ -23,6 +24,7 @@ type AuditView struct {
 	APIKey    string         `json:"api_key_id,omitempty"` // missing: a user
 	Action    string         `json:"action"`
 	Target    string         `json:"target"`
+	TargetKey string         `json:"target_api_key_id,omitempty"`
 	Changes   []string       `json:"changes,omitempty"`
 	Jobs      []string       `json:"message_ids,omitempty"`
 	Messages  uint64         `json:"messages,omitzero"` // that were deleted or returned
@@ -44,24 +46,31 @@ func viewOfAudit(r *fsmpb.AuditRecord) AuditView {
 	if r.GetApiKey() != 0 {
 		v.APIKey = api.FormatID(r.GetApiKey())
 	}
+	if r.GetTargetKey() != 0 {
+		v.TargetKey = api.FormatID(r.GetTargetKey())
+	}
 	return v
 }
 
 // ListAudit lists the audit trail from oldest to newest.
 func (h *Handlers) ListAudit(ctx context.Context, r *api.Request) (any, error) {
-	p, at, read, err := h.Lists.Begin(r, "by", "queue")
+	p, at, read, err := h.Lists.Begin(r, "by", "queue", "action", "user", "api_key_id")
 	if err != nil {
 		return nil, err
 	}
 	if _, ok := api.ParseID(at.After); !ok && at.After != "" {
 		return nil, apierror.Invalid("after", "be the id that ended the page before, a whole number")
 	}
+	filter := audit.Filter{Action: p.Get("action"), User: p.Get("user")}
+	if text := p.Get("api_key_id"); text != "" {
+		var ok bool
+		if filter.Key, ok = api.ParseID(text); !ok || filter.Key == 0 {
+			return nil, apierror.Invalid("api_key_id", "be the id of an API key, a whole number")
+		}
+	}
 	records, next, err := api.Collect(ctx, at, func(ctx context.Context, after string, limit uint32) ([]*fsmpb.AuditRecord, bool, error) {
 		id, _ := api.ParseID(after)
-		result, err := read(ctx, &fsmpb.Query{
-			Op: &fsmpb.Query_ListAudit{ListAudit: &fsmpb.ListAudit{After: id, Limit: limit, By: p.Get("by"), Queue: p.Get("queue")}},
-		})
-		return result.GetAudit().GetRecords(), result.GetAudit().GetMore(), err
+		return readMatching(ctx, read, &fsmpb.ListAudit{After: id, Limit: limit, By: p.Get("by"), Queue: p.Get("queue")}, filter)
 	}, func(r *fsmpb.AuditRecord) string { return api.FormatID(r.GetId()) })
 	if err != nil {
 		return nil, err
@@ -71,4 +80,31 @@ func (h *Handlers) ListAudit(ctx context.Context, r *api.Request) (any, error) {
 		out.Records = append(out.Records, viewOfAudit(record))
 	}
 	return api.PageOf(r, p, out, next), nil
+}
+
+// readMatching repeats a query until it has its limit of records that also match a filter. It reports whether more can follow.
+func readMatching(ctx context.Context, read api.Reader, list *fsmpb.ListAudit, filter audit.Filter) (found []*fsmpb.AuditRecord, more bool, err error) {
+	limit := int(list.Limit)
+	if filter != (audit.Filter{}) {
+		list.Limit = api.MaxPage
+	}
+	for {
+		result, err := read(ctx, &fsmpb.Query{Op: &fsmpb.Query_ListAudit{ListAudit: list}})
+		if err != nil {
+			return nil, false, err
+		}
+		for _, r := range result.GetAudit().GetRecords() {
+			list.After = r.Id
+			if !filter.Matches(r) {
+				continue
+			}
+			if len(found) == limit {
+				return found, true, nil
+			}
+			found = append(found, r)
+		}
+		if more = result.GetAudit().GetMore(); !more || len(found) == limit {
+			return found, more, nil
+		}
+	}
 }
