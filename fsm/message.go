@@ -102,10 +102,17 @@ func (s *state) named(q *queue, r *fsmpb.Receipt) (jobstate.Message, *fsmpb.Erro
 		return s.received(q, r)
 	}
 	m, ok := s.find(q, r.Number)
-	if !ok {
-		return m, errcode.Reject(errcode.MessageNotFound)
+	switch {
+	case ok:
+		return m, nil
+	case jobstate.IsFinished(m.State) && s.hasLevel(finishedErrorLevel):
+		return m, errcode.Reject(codeOfFinished[m.State])
 	}
-	return m, nil
+	return m, errcode.Reject(errcode.MessageNotFound)
+}
+
+var codeOfFinished = map[fsmpb.MessageState]string{
+	jobstate.Done: errcode.JobDone, jobstate.Cancelled: errcode.JobCancelled, jobstate.Expired: errcode.JobExpired,
 }
 
 // queueToFinish is queueFor for a command that also deletes messages. To delete one by its key, a caller

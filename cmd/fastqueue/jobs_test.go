@@ -19,6 +19,7 @@ func TestJobsWithKeys(t *testing.T) {
 	runWithOwnQueues(t, map[string]func(fieldTest){
 		"replaced":    fieldTest.replacedJobs,
 		"ended":       fieldTest.endedJob,
+		"finished":    fieldTest.finishedJob,
 		"applied":     fieldTest.appliedSchedule,
 		"rates":       fieldTest.limitedGroup,
 		"until-empty": fieldTest.untilEmpty,
@@ -76,6 +77,14 @@ func (f fieldTest) endedJob() {
 	f.out("return", f.name, "--key", "order 1", "--ended", "--dead")
 	f.out("delete", f.name, "--key", "order 1", "--ended")
 	f.wantOutput("0 dead 0", "queue", "show", f.name)
+}
+
+func (f fieldTest) finishedJob() {
+	id := f.sendKept("x")
+	f.out("delete", f.name, id)
+	f.wantFailure(cli.ExitNotFound, "is cancelled, and the queue only keeps its record", "retry", f.name, id)
+	f.wantNotes([]string{"use --state finished"}, "peek", f.name, "--state", "any")
+	f.wantNotes([]string{"No message matches"}, "peek", f.name, "--text", "other")
 }
 
 func (f fieldTest) appliedSchedule() {

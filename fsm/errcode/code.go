@@ -45,6 +45,9 @@ const (
 	DelayTooLong       = "invalid.delay"      // of a message, likewise
 	MessageTooLong     = "message_too_long"   // for the setting max_message_bytes
 	MessageNotFound    = "message_not_found"
+	JobDone            = "message_not_found.done" // it is kept, but no command changes it
+	JobCancelled       = "message_not_found.cancelled"
+	JobExpired         = "message_not_found.expired"
 	KeyNotTaken        = "message_not_found.key"
 	KeyTaken           = "key_taken"                 // another message has the deduplication key of a returned one
 	ReceiptInvalid     = "message_not_found.receipt" // this cluster did not create the receipt handle

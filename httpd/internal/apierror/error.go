@@ -99,6 +99,9 @@ var Explanations = map[string]explanation{
 	errcode.TargetNotFound:  {http.StatusNotFound, "The message was not moved, because there is no queue {name}. Create it, or choose another one."},
 	errcode.NoSource:        {http.StatusNotFound, "The message was not moved, because it did not die in a queue that still exists. Name a queue."},
 	errcode.MessageNotFound: {http.StatusNotFound, "Message not found. It was already deleted, or it belongs to another queue."},
+	errcode.JobDone:         {http.StatusNotFound, "The job is done" + onlyKept},
+	errcode.JobCancelled:    {http.StatusNotFound, "The job is cancelled" + onlyKept},
+	errcode.JobExpired:      {http.StatusNotFound, "The job has expired" + onlyKept},
 	errcode.KeyNotTaken: {http.StatusNotFound, "No message has this MessageDeduplicationId now. Its job has ended or moved, or was never sent. " +
 		"With Ended (--ended in commands), a key also finds a dead or kept job."},
 	errcode.ReceiptInvalid: {http.StatusNotFound, fmt.Sprintf("This cluster has not created this ReceiptHandle. "+
@@ -331,3 +334,6 @@ var Explanations = map[string]explanation{
 
 	auth.CodeInternal: {http.StatusInternalServerError, "Internal error. Search the log of the node for this request ID."},
 }
+
+// onlyKept completes the sentence about a finished job.
+const onlyKept = `, and the queue only keeps its record, so nothing has changed. To run it again, rerun it ("fastqueue rerun").`
