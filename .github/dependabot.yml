@@ -8,8 +8,6 @@ updates:
     groups:
       # These have their own proposal, because they must fit each other: docs/decisions/log-storage.md
       raft: {patterns: ['github.com/hashicorp/raft*', github.com/hashicorp/go-metrics]}
-      # Newer versions reject cron expressions that users have stored.
-      cron: {patterns: [github.com/netresearch/go-cron]}
       go: {patterns: ['*']}
   - package-ecosystem: pip
     directories:

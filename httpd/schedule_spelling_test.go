@@ -47,3 +47,22 @@ func TestOnlyAStoredScheduleHasAMisleadingZone(t *testing.T) {
 	a.wantIn("PATCH", "/v1/schedules/s", `{"time_zone":"America/New_York"}`, 200)
 	a.wantIn("PATCH", "/v1/schedules/s", `{"time_zone":"EST"}`, 400, "America/New_York")
 }
+
+func TestOnlyAStoredScheduleHasARangeThatLeavesItsField(t *testing.T) {
+	a, _ := newPermissionAPI(t)
+	const old, refusal = "0 24-2 * * *", "an hour from 0 to 23, also at both ends"
+	body := scheduleInZone("s", old, "UTC")
+	declared := `{"mode":"sync","schedules":[` + body + `]}`
+	a.wantIn("POST", "/v1/schedules", body, 400, refusal)
+	a.wantIn("POST", "/v1/deployments", declared, 400, refusal)
+	a.wantIn("POST", "/v1/queues/q/schedules", `{"id":"c17","cron":"`+old+`","message":{"MessageBody":"x"}}`, 400, refusal)
+
+	stored, err := schedule.Parse([]byte(body), a.server.node.Now())
+	if err != nil {
+		t.Fatal(err)
+	}
+	a.propose(&fsmpb.Command{Op: &fsmpb.Command_CreateSchedule{CreateSchedule: &fsmpb.CreateSchedule{Schedule: stored}}})
+	a.wantIn("POST", "/v1/deployments", declared, 200)
+	a.wantIn("PATCH", "/v1/schedules/s", `{"paused":true}`, 200, old)
+	a.wantIn("PATCH", "/v1/schedules/s", `{"cron":"0 25-1 * * *"}`, 400, refusal)
+}

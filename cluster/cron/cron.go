@@ -19,7 +19,6 @@ const (
 	maxExpressionBytes = 200
 	// searchYears reaches from one 29 February to the next on the same day of the week, also around the year 2100.
 	searchYears = 41
-	starBit     = 1 << 63 // the library's mark for a field that is *
 	allHours    = 1<<24 - 1
 	day         = 24 * time.Hour
 )
@@ -49,7 +48,7 @@ type Plan struct {
 }
 
 // Parse reads an expression with the five fields of crontab, or a name such as @daily. An error completes the sentence "The
-// expression must ...".
+// expression must ...". It also reads the ranges that only stored schedules may have (see CheckNewRanges).
 func Parse(expression string, zone *time.Location) (*Plan, error) {
 	if len(expression) > maxExpressionBytes {
 		return nil, fmt.Errorf("have at most %d characters; it has %d", maxExpressionBytes, len(expression))
@@ -65,12 +64,15 @@ func Parse(expression string, zone *time.Location) (*Plan, error) {
 	if len(given) != len(fields) {
 		return nil, fmt.Errorf(`have five fields: minute, hour, day of the month, month and day of the week, such as "15 2 * * *" for every day at 02:15; it has %d`, len(given))
 	}
-	for i, field := range given {
-		if err := checkField(i, field); err != nil {
+	// In crontab, both fields of the day must match if one of them begins with *, also as */2.
+	needsBothDays := given[2][0] == '*' || given[4][0] == '*'
+	var outside [len(fields)]outsideRanges
+	for i := range given {
+		given[i], outside[i] = cutOutsideRanges(i, given[i])
+		if err := checkField(i, given[i]); err != nil {
 			return nil, err
 		}
 	}
-	given[4] = listWeekdays(given[4])
 	parsed, err := parser.Parse(strings.Join(given, " "))
 	if err != nil {
 		return nil, err
@@ -79,9 +81,9 @@ func Parse(expression string, zone *time.Location) (*Plan, error) {
 	if !ok {
 		return nil, errors.New("it has no fields")
 	}
-	// In crontab, both fields of the day must match if one of them begins with *, also as */2.
-	if given[2][0] == '*' || given[4][0] == '*' {
-		clock.Dom |= starBit
+	clock.DowOrDom = !needsBothDays
+	for i, bits := range []*uint64{&clock.Minute, &clock.Hour, &clock.Dom, &clock.Month, &clock.Dow} {
+		outside[i].addTo(bits)
 	}
 	return &Plan{clock: clock, zone: zone, everyHour: clock.Hour&allHours == allHours}, nil
 }
@@ -110,25 +112,6 @@ func checkField(i int, text string) error {
 		return fmt.Errorf("have a step that is shorter than its range; it has %s for %s. Write %s for the first value alone", item, f.name, first)
 	}
 	return fmt.Errorf("have %s from %s, or a list (1,2), a range (1-5), a step (*/2) or *; it has %s", f.name, f.values, text)
-}
-
-// listWeekdays replaces each range with a step in a valid field by its days. The library would count Sunday twice, as 7 and as 0.
-func listWeekdays(field string) string {
-	var items []string
-	for item := range strings.SplitSeq(field, ",") {
-		days, stepText, _ := strings.Cut(item, "/")
-		firstText, lastText, _ := strings.Cut(days, "-")
-		step, _ := strconv.Atoi(stepText)
-		first, last := weekday(firstText), weekday(lastText)
-		if step < 1 || first < 0 || last < 0 || first == last {
-			items = append(items, item)
-			continue
-		}
-		for i := 0; i <= (last-first+7)%7; i += step {
-			items = append(items, strconv.Itoa((first+i)%7))
-		}
-	}
-	return strings.Join(items, ",")
 }
 
 // weekday returns 0 to 6 for the name or number of a day, and -1 for other texts.

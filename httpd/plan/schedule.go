@@ -43,6 +43,10 @@ func (p *planner) schedule(s Schedule) {
 		p.Problems = append(p.Problems, Problem{OfSchedule, s.Name, "time_zone", errcode.Invalid, err.Error(), s.Queue, false})
 		return
 	}
+	if err := cron.CheckNewRanges(s.Cron); err != nil && (have == nil || have.Cron != s.Cron && p.Mode != Work) {
+		p.Problems = append(p.Problems, Problem{OfSchedule, s.Name, "cron", errcode.Invalid, err.Error(), s.Queue, false})
+		return
+	}
 	step := Step{Kind: OfSchedule, Name: s.Name, Queue: s.Queue, Fields: Fields{}, Wave: scheduleWave}
 	switch {
 	case have == nil && p.SkipSchedules:

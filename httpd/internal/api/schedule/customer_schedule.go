@@ -83,7 +83,7 @@ func (in *NewCustomerSchedule) schedule(queue string, now time.Time) (*fsmpb.Sch
 	if err := fields.put(out, now); err != nil {
 		return nil, err
 	}
-	if err := cron.CheckNewZone(out.TimeZone); err != nil {
+	if err := cmp.Or(cron.CheckNewZone(out.TimeZone), cron.CheckNewRanges(out.Cron)); err != nil {
 		return nil, invalidTimes(err)
 	}
 	return out, nil

@@ -171,7 +171,7 @@ func (h *Handlers) CreateSchedule(ctx context.Context, r *api.Request) (any, err
 	if err != nil {
 		return nil, err
 	}
-	if err := cron.CheckNewZone(schedule.TimeZone); err != nil {
+	if err := cmp.Or(cron.CheckNewZone(schedule.TimeZone), cron.CheckNewRanges(schedule.Cron)); err != nil {
 		// A program that creates or else updates its schedule must learn that it exists.
 		return nil, cmp.Or(checkFreeName(ctx, r, schedule.Name), invalidTimes(err))
 	}
@@ -283,11 +283,14 @@ func (h *Handlers) UpdateSchedule(ctx context.Context, r *api.Request) (any, err
 		if err != nil {
 			return nil, err
 		}
-		storedZone := schedule.TimeZone
+		storedCron, storedZone := schedule.Cron, schedule.TimeZone
 		if err := in.put(schedule, h.Clock.Now()); err != nil {
 			return nil, err
 		}
 		if err := cron.CheckNewZone(schedule.TimeZone); err != nil && schedule.TimeZone != storedZone {
+			return nil, invalidTimes(err)
+		}
+		if err := cron.CheckNewRanges(schedule.Cron); err != nil && schedule.Cron != storedCron {
 			return nil, invalidTimes(err)
 		}
 		update := &fsmpb.UpdateSchedule{Schedule: schedule}
