@@ -42,6 +42,9 @@ type CustomerSchedule struct {
 func (c *Client) ScheduleFor(
 	ctx context.Context, queue, id string, s CustomerScheduleSettings,
 ) (stored CustomerSchedule, err error) {
+	if err := checkZone(s.Cron, s.TimeZone); err != nil {
+		return stored, err
+	}
 	in := struct {
 		ID string `json:"id"`
 		CustomerScheduleSettings

@@ -79,5 +79,6 @@ package client
 // exchange.go sends a request and retries it, and app_hook.go has what package app needs beyond the public API.
 // internal/joboutput buffers the live output of work_live_output.go, and output.go reads it.
 // internal/dial opens connections without waiting for a dead machine.
+// internal/cronzone refuses a cron expression whose zone contradicts an explicit UTC.
 // Package clienttest runs a job through internal/dryrun, and package admin sends its requests through internal/apicall.
 // sdk/README.md maps the worker's files to those of the other libraries.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client/internal/apicall"
+	"github.com/fastqueue/fastqueue/client/internal/cronzone"
 )
 
 // ScheduleSettings say when a schedule sends its message, and where.
@@ -50,6 +51,9 @@ type ScheduleUpdate struct {
 
 // CreateSchedule creates a schedule. It fails with CodeScheduleExists if the name is taken.
 func (c *Client) CreateSchedule(ctx context.Context, name string, s ScheduleSettings) (Schedule, error) {
+	if err := checkZone(s.Cron, s.TimeZone); err != nil {
+		return Schedule{}, err
+	}
 	in := struct {
 		Name string `json:"name"`
 		ScheduleSettings
@@ -77,6 +81,11 @@ func (c *Client) Schedule(ctx context.Context, name string) (Schedule, error) {
 
 // UpdateSchedule changes a schedule.
 func (c *Client) UpdateSchedule(ctx context.Context, name string, u ScheduleUpdate) (Schedule, error) {
+	if u.Cron != nil && u.TimeZone != nil {
+		if err := checkZone(*u.Cron, *u.TimeZone); err != nil {
+			return Schedule{}, err
+		}
+	}
 	var s Schedule
 	err := c.do(ctx, call{method: http.MethodPatch, path: schedulePath(name), in: u, out: &s, repeatable: true})
 	return s, err
@@ -98,6 +107,13 @@ func (c *Client) DeleteSchedule(ctx context.Context, name string) error {
 // caller cannot see. It needs the right manage on at least one queue.
 func (c *Client) CheckScheduleName(ctx context.Context, name string) error {
 	return c.do(ctx, call{method: http.MethodGet, path: schedulePath(name) + "/available", repeatable: true})
+}
+
+func checkZone(expression, zone string) error {
+	if conflict := cronzone.Conflict(expression, zone); conflict != "" {
+		return entryError(CodeInvalid, conflict+".")
+	}
+	return nil
 }
 
 func schedulePath(name string) string { return "/schedules/" + url.PathEscape(name) }

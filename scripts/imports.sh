@@ -52,7 +52,7 @@ go list -f '{{$p := .ImportPath}}{{range .Imports}}{{$p}} {{.}}{{"\n"}}{{end}}' 
       parts["api/queue"] = "api api/schedule apierror console decode plan wire"
 
       # package below client/internal -> the others there that it may import
-      hidden["apicall"] = hidden["apphook"] = hidden["batchcall"] = hidden["dryrun"] = hidden["joboutput"] = hidden["jsoncheck"] = hidden["retry"] = ""
+      hidden["apicall"] = hidden["apphook"] = hidden["batchcall"] = hidden["cronzone"] = hidden["dryrun"] = hidden["joboutput"] = hidden["jsoncheck"] = hidden["retry"] = ""
       hidden["dial"] = hidden["stream"] = "retry"
       hidden["worker"] = "apphook batchcall retry stream"
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/client/internal/apphook"
+	"github.com/fastqueue/fastqueue/client/internal/cronzone"
 )
 
 const (
@@ -75,6 +76,8 @@ func Define[In, Out any](a *App, name string, options ...Options[In]) *Job[In, O
 	}
 	require(o.Cron != "" || o.TimeZone == "", name, "TimeZone needs Cron")
 	if o.Cron != "" {
+		conflict := cronzone.Conflict(o.Cron, o.TimeZone)
+		require(conflict == "", name, "%s", conflict)
 		require(!o.FIFO && o.Key == nil && o.Group == nil, name,
 			"Cron excludes FIFO, Key and Group: its runs never overlap")
 		require(decode("null", new(In)) == nil, name, "Cron sends no payload: use app.None")

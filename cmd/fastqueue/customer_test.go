@@ -113,6 +113,7 @@ func (f fieldTest) customerSchedules() {
 
 	f.wantFailure(cli.ExitUsage, "--cron is missing", command("set", "a/b", "--body", "7")...)
 	f.wantFailure(cli.ExitUsage, "time_zone", set("a/b", "--time-zone", "Tokyo")...)
+	f.wantFailure(cli.ExitUsage, "but the time zone is UTC", set("a/b", "--cron", "@daily Asia/Tokyo", "--time-zone", "UTC")...)
 	f.wantFailure(cli.ExitUsage, "--group", command("list", "--group", "")...)
 	f.wantFailure(cli.ExitUsage, "ID", command("list", "")...)
 	f.wantSaid([]string{"queue", "delete", "--prefix", f.name, "--dry-run"}, "2 schedules")

@@ -104,6 +104,8 @@ func (f fieldTest) appliedSchedule() {
 		f.wantFailure(cli.ExitUsage, c[2], "apply", "-f", file)
 		f.wantFailure(cli.ExitNotFound, "not found", "queue", "show", "unique")
 	}
+	const twoZones = "queues: [{name: $}]\nschedules: [{name: $, queue: $, cron: '@daily Asia/Tokyo', time_zone: UTC, message: {MessageBody: x}}]"
+	f.wantFailure(cli.ExitUsage, "but time_zone is UTC", f.applying(twoZones)...)
 	write("max_per_period: 5, rate_period: 1h, fresh_attempts: true", key+"IfExists: ignore")
 	f.out("apply", "-f", file)
 	f.wantOutput("max_per_period: 5 rate_period: 1h fresh_attempts: true", "export")

@@ -3,8 +3,11 @@ package manifest
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cluster/cron"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/fsm/rights"
@@ -49,11 +52,25 @@ func checkSchedule(e *entry) error { return httpd.CheckSchedule(e.json(), nil) }
 
 // checkPlannedSchedule predicts the errors that the requests for a schedule, or its sends, would get.
 func checkPlannedSchedule(p *planner, e *entry) {
+	checkZoneBesideUTC(p, e)
 	switch have := p.find(schedules, e.name); {
 	case p.changes[e] != nil && (have == nil || p.require(e.start, fsmpb.Verb_MANAGE, have.text("queue"))):
 		p.checkMessage(e)
 	case have != nil && p.byName[queues][e.text("queue")] != nil && !have.on("paused"):
 		p.checkMessage(e) // the queue may change
+	}
+}
+
+// checkZoneBesideUTC reports a contradiction that a node accepts, because libraries send UTC by default.
+// So does the export of an App, whose library has made this check.
+func checkZoneBesideUTC(p *planner, e *entry) {
+	_, isGiven := e.lines["time_zone"]
+	if q := p.byName[queues][e.text("queue")]; !isGiven || q != nil && q.text("app") != "" {
+		return
+	}
+	_, named, _ := cron.Normalize(e.text("cron"), "")
+	if strings.EqualFold(e.text("time_zone"), "UTC") && !slices.Contains([]string{"", "UTC", "Etc/UTC"}, named) {
+		p.problems.add(e.at("time_zone"), "cron names the zone %s, but time_zone is UTC: remove one of them", named)
 	}
 }
 

@@ -117,6 +117,18 @@ def test_export_has_only_what_is_declared():
     }
 
 
+@pytest.mark.parametrize("cron", ["CRON_TZ=Asia/Tokyo 0 2 * * *", "0 2 * * mon Asia/Tokyo", "@daily Asia/Tokyo"])
+def test_zone_in_cron_excludes_an_explicit_utc(cron):
+    app = App("docs")
+    app.job(lambda job: None, name="a", cron=cron)
+    app.job(lambda job: None, name="b", cron="0 0 2 * * Monday", time_zone="UTC")
+    app.job(lambda job: None, name="c", cron="TZ=Etc/UTC 0 2 * * *", time_zone="UTC")
+    app.export()
+    app.job(lambda job: None, name="d", cron=cron, time_zone=UTC)
+    with pytest.raises(InvalidError, match="zone Asia/Tokyo, but time_zone is UTC"):
+        app.export()
+
+
 def test_time_zone_is_a_name_or_a_zone_info():
     app = App("docs", time_zone=ZoneInfo("Asia/Tokyo"))
     app.job(lambda job: None, name="a", cron="0 2 * * *")

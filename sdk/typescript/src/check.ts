@@ -59,3 +59,17 @@ export function checkStepName(name: string): string {
 
 /** The longest time in seconds that fits into a timer. */
 export const longestTimer = 2_000_000;
+
+/** A zone before the fields or after them. Six fields can also end with a weekday. */
+const zoneInCron = /TZ=(\S+)|^\s*(?:@\S+\s+|(?:\S+\s+){5,})([a-z]{2}[^\s)]*)[\s)]*$/i;
+const fitsUtc = /^(?:(?:Etc\/)?UTC$|sun|mon|tue|wed|thu|fri|sat)/i;
+
+/**
+ * Rejects an explicit UTC beside another zone in `cron`. A node cannot, because it takes UTC for the default.
+ * @internal
+ */
+export function checkZone(cron: unknown, timeZone: unknown): void {
+  const found = typeof timeZone === "string" && timeZone.toUpperCase() === "UTC" ? zoneInCron.exec(String(cron)) : null;
+  const other = found?.[1] ?? found?.[2];
+  if (other && !fitsUtc.test(other)) throw invalid(`cron names the zone ${other}, but timeZone is UTC. Remove one of them.`);
+}

@@ -1,4 +1,4 @@
-import { checkName, checkOptions, labelOf } from "./check.js";
+import { checkName, checkOptions, checkZone, labelOf } from "./check.js";
 import { type Entry, type SendOptions, typesAttribute } from "./message.js";
 import type { Codec } from "./values/codec.js";
 import { untyped } from "./values/json.js";
@@ -54,6 +54,7 @@ export function checkScheduleId(id: unknown): string {
 /** @internal */
 export function checkSchedule(id: ScheduleId, cron: string, options: ScheduleOptions): Checked {
   checkOptions(options, ["timeZone", "delay", "priority", "group", "key", "ifExists", "attributes", "keep"]);
+  checkZone(cron, options.timeZone);
   const { timeZone = "UTC", ...send } = options;
   return { id: checkScheduleId(id), cron: checkName("cron", cron), timeZone: checkName("timeZone", timeZone), send };
 }

@@ -29,6 +29,8 @@ test.for([
   [{ cron, group }, "cron excludes"],
   [{ deleteWhenIdle: 60 }, "no option deleteWhenIdle"],
   [{ timeZone: "UTC" }, "needs cron"],
+  [{ cron: "CRON_TZ=Asia/Tokyo 0 9 * * *", timeZone: "UTC" }, "zone Asia/Tokyo, but timeZone is UTC"],
+  [{ cron: "0 9 * * mon Asia/Tokyo", timeZone: "UTC" }, "zone Asia/Tokyo, but timeZone is UTC"],
   [{ processes: 2 }, "as a module"],
 ])("the declaration rejects %o", ([options, text], t) => {
   t.expect(() => new App("a").job("b", options, nothing)).toThrow(text);

@@ -65,6 +65,7 @@ test("a bad schedule is refused, and leaves the old one", async ({ expect }) => 
     () => digest.scheduleFor("a", cron, "x".repeat(2000)),
     () => digest.scheduleFor("a", cron, "new", { timeZone: "Mars/Base" }),
     () => digest.scheduleFor("a", cron, "new", { timeZone: null }),
+    () => digest.scheduleFor("a", "@daily Asia/Tokyo", "new", { timeZone: "UTC" }),
     () => digest.scheduleFor("a", cron, "new", { timezone: "Asia/Tokyo" }),
     () => digest.scheduleFor("a", cron, "new", { at: new Date() }),
     () => digest.unscheduleFor(),

@@ -8,7 +8,7 @@ from ._customer_schedules import schedule_for, schedules, unschedule_for
 from ._databases._outbox import TABLE
 from ._databases._sessions import watch_sessions
 from ._filter import JobFilter
-from ._message import Message, SendOptions
+from ._message import DEFAULT_ZONE, Message, SendOptions
 from ._net._calls import Api
 from ._operations import JobCalls, OutputReader, QueueCalls, Timeout
 from ._outbox_handle import OutboxHandle
@@ -186,7 +186,7 @@ class Queue[In, Out](QueueCalls[In, Out]):
         """
         return JobHandle(self, id, False, key, group, ended)
 
-    def schedule(self, name: str, cron: str, data: In, *, time_zone: str | tzinfo = "UTC", **options: Unpack[SendOptions]) -> None:
+    def schedule(self, name: str, cron: str, data: In, *, time_zone: str | tzinfo = DEFAULT_ZONE, **options: Unpack[SendOptions]) -> None:
         """Creates or updates a schedule, which sends the job at the times of `cron`, such as "15 2 * * *".
 
         `time_zone` is a ZoneInfo, or a name such as "Europe/Berlin". The default is UTC, and not the zone of this machine.
@@ -198,7 +198,7 @@ class Queue[In, Out](QueueCalls[In, Out]):
         """Deletes a schedule. Returns False if there was none."""
         return self._api.run(self._unschedule(name))
 
-    def schedule_for(self, id: str, cron: str, data: In, *, time_zone: str | tzinfo = "UTC", **options: Unpack[SendOptions]) -> None:
+    def schedule_for(self, id: str, cron: str, data: In, *, time_zone: str | tzinfo = DEFAULT_ZONE, **options: Unpack[SendOptions]) -> None:
         """Creates or replaces the schedule of one customer. The queue needs `max_schedules`, and the caller the permission send.
 
         `id` has up to 128 bytes, and belongs to this queue. `cron` and `time_zone` are as for `schedule`.

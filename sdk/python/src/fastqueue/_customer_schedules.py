@@ -15,7 +15,7 @@ from ._status import CustomerSchedule
 def schedule_for[In](queue: QueueCalls[In, Any], id: str, cron: str, data: In, time_zone: str | tzinfo, options: SendOptions) -> Call[None]:
     check_send(queue.name, "schedule_for")
     message = entry(queue._payloads.encode(data), queue._options(data, options, for_customer=True))
-    fields: Fields = {**conditions(id=id, cron=cron, time_zone=zone_name(time_zone)), "message": message}
+    fields: Fields = {**conditions(id=id, cron=cron, time_zone=zone_name(time_zone, cron)), "message": message}
     if queue._recording is not None:
         queue._recording._add(queue, {"Action": "schedule", **fields})
     else:

@@ -1,6 +1,7 @@
 """The options of a message, and its fields in the API."""
 
 import math
+import re
 from collections.abc import Mapping
 from datetime import UTC, datetime, timedelta, tzinfo
 from typing import Any, Literal, Protocol, TypedDict, Unpack, get_args
@@ -69,10 +70,27 @@ class Message[In]:
         self.options = options
 
 
-def zone_name(zone: str | tzinfo) -> str:
+class _DefaultZone(str):
+    """Tells a missing time zone from an explicit UTC. A node cannot, so it lets a zone in `cron` replace both."""
+
+
+DEFAULT_ZONE: str = _DefaultZone("UTC")
+
+# A zone before the fields or after them. Six fields can also end with a weekday.
+_ZONE_IN_CRON = re.compile(r"TZ=(\S+)|^\s*(?:@\S+\s+|(?:\S+\s+){5,})([a-z]{2}[^\s)]*)[\s)]*$", re.IGNORECASE)
+_FITS_UTC = re.compile(r"(Etc/)?UTC$|sun|mon|tue|wed|thu|fri|sat", re.IGNORECASE)
+
+
+def zone_name(zone: str | tzinfo, cron: object) -> str:
+    """Returns the name of the time zone that a program has given with a cron expression."""
+    if zone is DEFAULT_ZONE:
+        return "UTC"
     name = zone.key if isinstance(zone, ZoneInfo) else "UTC" if zone == UTC else zone
     if not isinstance(name, str):
         raise invalid(f'time_zone must be a name such as "Europe/Berlin", the ZoneInfo of such a name, or UTC, but is {zone!r}.')
+    found = _ZONE_IN_CRON.search(cron) if isinstance(cron, str) and name.upper() == "UTC" else None
+    if found and not _FITS_UTC.match(other := found[1] or found[2]):
+        raise invalid(f"cron names the zone {other}, but time_zone is UTC. Remove one of them.")
     return name
 
 

@@ -1,7 +1,7 @@
 // Finds mistakes at the declaration, also for callers without a type checker.
 
 import { inspect } from "node:util";
-import { checkOptions } from "../check.js";
+import { checkOptions, checkZone } from "../check.js";
 import { invalid } from "../errors.js";
 import { isModule, moduleUrl } from "../module.js";
 import type { Schema } from "../values/schema.js";
@@ -81,6 +81,7 @@ export function checkTogether(name: string, options: JobOptions): void {
     [cron && options.payload && rejectsNull(options.payload), "cron sends no payload. Remove the schema, or let it accept null"],
   ];
   for (const [isBroken, text] of rules) if (isBroken) throw invalid(`${name}: ${text}.`);
+  checkZone(cron, timeZone);
 }
 
 function rejectsNull(schema: Schema): boolean {

@@ -16,7 +16,7 @@ from .._engine._batch import BatchHandling
 from .._engine._handler import Handling, Middleware, TypedHandler
 from .._errors import FastQueueError, NotFoundError, invalid, missing_remote
 from .._job import Job
-from .._message import Message, SendOptions
+from .._message import DEFAULT_ZONE, Message, SendOptions
 from .._net._calls import Api, Call
 from .._operations import _NO_PAYLOAD, QueueCalls, Sent, checked_name
 from .._pages import NOT_GIVEN
@@ -170,14 +170,14 @@ class JobType[In, Out](Declared[In, Out], TypedHandler):
         return AsyncJobHandle(self, id, False, None if id else _text("key", key), group)
 
     def schedule_for(
-        self, id: str, cron: str, data: In = _NO_PAYLOAD, *, time_zone: str | tzinfo = "UTC", **options: Unpack[SendOptions]
+        self, id: str, cron: str, data: In = _NO_PAYLOAD, *, time_zone: str | tzinfo = DEFAULT_ZONE, **options: Unpack[SendOptions]
     ) -> None:
         """Like Queue.schedule_for, with `data`, `time_zone` and SendOptions. As in `send`, the declared key and group apply."""
         self._api.run(schedule_for(self, id, cron, data, time_zone, options))
 
     @watched
     async def schedule_for_async(
-        self, id: str, cron: str, data: In = _NO_PAYLOAD, *, time_zone: str | tzinfo = "UTC", **options: Unpack[SendOptions]
+        self, id: str, cron: str, data: In = _NO_PAYLOAD, *, time_zone: str | tzinfo = DEFAULT_ZONE, **options: Unpack[SendOptions]
     ) -> None:
         """Like schedule_for, in any event loop."""
         await self._api.run_async(schedule_for(self, id, cron, data, time_zone, options))

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from .._errors import FastQueueError
-from .._message import zone_name
+from .._message import DEFAULT_ZONE, zone_name
 from .._net._calls import Api, Call, log
 from .._net._lanes import Lane
 from .._queue_setup import deploy
@@ -18,7 +18,7 @@ Fields = dict[str, Any]
 
 def _schedule_of(job: Declared[Any, Any]) -> Fields:
     message = {"MessageBody": "null", "MessageDeduplicationId": "cron", "IfExists": "ignore"}
-    zone = zone_name(job._given.get("time_zone", "UTC"))
+    zone = zone_name(job._given.get("time_zone", DEFAULT_ZONE), job._given["cron"])
     return {"name": job.name, "queue": job.name, "cron": job._given["cron"], "time_zone": zone, "message": message}
 
 

@@ -8,6 +8,7 @@ import com.github.fastqueue.internal.util.Fields;
 import com.github.fastqueue.internal.util.Json;
 import com.github.fastqueue.internal.util.Log;
 import java.time.ZoneId;
+import java.time.ZoneOffset;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.LinkedHashMap;
@@ -46,7 +47,11 @@ public final class Deployment {
     jobTypes.add(queue.name());
   }
 
-  /** Adds a schedule with the arguments of {@link JobQueue#schedule}. */
+  /**
+   * Adds a schedule with the arguments of {@link JobQueue#schedule}.
+   *
+   * @param zone null for the zone that {@code cron} names, or else UTC
+   */
   public <I> void addSchedule(
       JobQueue<I, ?> queue,
       String name,
@@ -55,7 +60,9 @@ public final class Deployment {
       I data,
       Consumer<SendOptions> options) {
     OutgoingMessage message = queue.ref.outgoing(data, options);
-    schedules.put(name, Schedules.declare(name, cron, zone, queue.name(), message));
+    Schedules.checkZone(cron, zone);
+    ZoneId sent = zone == null ? ZoneOffset.UTC : zone;
+    schedules.put(name, Schedules.declare(name, cron, sent, queue.name(), message));
   }
 
   /** Creates the missing queues of the job types, and creates or updates the schedules. */

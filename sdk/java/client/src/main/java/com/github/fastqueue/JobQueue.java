@@ -213,6 +213,7 @@ public final class JobQueue<I, O> {
   /** Schedules a job of up to 16 KiB, with any options except {@code at} and {@code set}. */
   public void schedule(
       String name, String cron, ZoneId zone, I data, Consumer<SendOptions> options) {
+    Schedules.checkZone(cron, zone);
     var schedule = Schedules.declare(name, cron, zone, this.name, ref.outgoing(data, options));
     Schedules.put(client.api, List.of(schedule));
   }

@@ -11,11 +11,39 @@ import java.time.ZoneOffset;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /** Makes the requests for ordinary schedules, and for those of customers. */
 final class Schedules {
+  /** Finds a zone before the fields or after them. Six fields can also end with a weekday. */
+  private static final Pattern ZONE_IN_CRON =
+      Pattern.compile(
+          "(?i)TZ=(\\S+)|^\\s*(?:@\\S+\\s+|(?:\\S+\\s+){5,9})([a-z]{2}[^\\s)]*)[\\s)]*$");
+
+  private static final Pattern FITS_UTC =
+      Pattern.compile("(?i)(Etc/)?UTC$|sun|mon|tue|wed|thu|fri|sat");
+
   private Schedules() {}
+
+  /** Refuses UTC beside another zone in the expression. A node takes UTC for the default. */
+  static void checkZone(String cron, ZoneId zone) {
+    if (cron == null || zone == null || !zone.normalized().equals(ZoneOffset.UTC)) {
+      return;
+    }
+    Matcher found = ZONE_IN_CRON.matcher(cron);
+    if (!found.find()) {
+      return;
+    }
+    String other = found.group(1) != null ? found.group(1) : found.group(2);
+    if (!FITS_UTC.matcher(other).lookingAt()) {
+      throw Errors.invalid(
+          "The cron expression names the zone "
+              + other
+              + ", but the time zone is UTC. Name only one zone.");
+    }
+  }
 
   static Map<String, Object> declare(
       String name, String cron, ZoneId zone, String queue, OutgoingMessage message) {
@@ -32,6 +60,7 @@ final class Schedules {
 
   static void putFor(
       JobQueue<?, ?> queue, String id, String cron, ZoneId zone, OutgoingMessage message) {
+    checkZone(cron, zone);
     Map<String, Object> body = plan(cron, zone, message);
     body.put("id", Checks.shortText("ID", id));
     queue.client.checkNoTransaction();

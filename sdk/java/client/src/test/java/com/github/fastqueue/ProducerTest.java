@@ -123,6 +123,10 @@ class ProducerTest {
     Fields shown = client.api.call(Request.get("/v1/schedules/nightly", "name"));
     assertEquals("30 3 * * * Europe/Berlin", shown.text("cron") + " " + shown.text("time_zone"));
     assertEquals("b", shown.part("message").orElseThrow().text("MessageBody"));
+    assertFails(
+        Invalid.class,
+        () -> jobs.schedule("nightly", "@daily Asia/Tokyo", ZoneOffset.UTC, "c"),
+        "zone Asia/Tokyo, but the time zone is UTC");
     assertTrue(jobs.unschedule("nightly"));
     assertFalse(jobs.unschedule("nightly"));
   }

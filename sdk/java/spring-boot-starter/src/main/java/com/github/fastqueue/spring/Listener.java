@@ -214,7 +214,8 @@ final class Listener {
     if (cron.equals("-")) {
       return null;
     }
-    ZoneId zone = ZoneId.of(resolve(schedule.zone()));
+    String zoneName = resolve(schedule.zone());
+    ZoneId zone = zoneName.isEmpty() ? null : ZoneId.of(zoneName);
     Object payload = parsePayload(resolve(schedule.payload()));
     String key = "schedule:" + scheduleName;
     return deployment ->
