@@ -56,6 +56,10 @@ func (s *scenario) userCommand(verb string, args []string, a arguments) string {
 	case "login":
 		return s.tokens(&fsmpb.Command{Op: &fsmpb.Command_Login{Login: &fsmpb.Login{User: s.user(args[0])}}})
 	case "logout":
+		if strings.Contains(args[0], "@") {
+			p := s.principal(args[0])
+			return s.outcomeOf(&fsmpb.Command{Principal: p, Op: &fsmpb.Command_Logout{Logout: &fsmpb.Logout{Family: p.Family, OfSubject: true}}})
+		}
 		f := s.families[s.index(args[0], "f", len(s.families))]
 		return s.outcome(&fsmpb.Command{Op: &fsmpb.Command_Logout{Logout: &fsmpb.Logout{User: f.User, Family: f.Id}}})
 	case "set-rights":
@@ -201,6 +205,11 @@ func (s *scenario) principal(name string) *fsmpb.Principal {
 	if key, ok := strings.CutPrefix(name, "sqs:"); ok {
 		return access.SQSPrincipal(s.principal(key).ApiKey)
 	}
+	if subject, hour, ok := strings.Cut(name, "/"); ok && strings.Contains(subject, "@") { // a login that expires at this hour
+		p, n := s.principal(subject), s.index(hour, "h", 1_000)+1
+		p.Family = access.SubjectLogin(int64(n)*3_600_000, 0)
+		return p
+	}
 	if id, groups, ok := strings.Cut(name, "@"); ok {
 		return s.subject(name, id, strings.Split(groups, ","))
 	}
@@ -253,6 +262,9 @@ func (s *scenario) describeKey(k *fsmpb.APIKey) string {
 
 func (s *scenario) describeAudit(r *fsmpb.AuditRecord) string {
 	line := fmt.Sprintf("%d %s: %s %s %s", r.Id, s.ago(r.TimeMs), cmp.Or(r.By, "the cluster"), r.Action, r.Target)
+	if r.TargetKey != 0 {
+		line += fmt.Sprintf(" k%d", 1+slices.IndexFunc(s.keys, func(k *fsmpb.APIKey) bool { return k.Id == r.TargetKey }))
+	}
 	for _, change := range r.Changes {
 		line += " " + change
 	}

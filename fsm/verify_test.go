@@ -65,6 +65,7 @@ task delete other
 schedule nightly q report next=1h
 create-api-key ci can=send:q days=1
 put-issuer company web/send:q
+logout ada@web/h8
 session n1-1 nonce=a
 send other numbered session=e1 number=1
 merged other s/1 1:send:a
@@ -105,6 +106,10 @@ create-queue labelled labels=order
 send labelled indexed attributes=order:1
 create-queue relabelled
 send relabelled older
+create-queue shared
+create-set guests shared
+send shared guest name=guest if-exists=replace set=guests
+send shared guest name=guest if-exists=replace
 create-queue noticed on-dead=missing
 send noticed dies name=dies
 return noticed name:dies dead=yes

@@ -19,6 +19,7 @@ func TestJobsWithKeys(t *testing.T) {
 	runWithOwnQueues(t, map[string]func(fieldTest){
 		"replaced":    fieldTest.replacedJobs,
 		"ended":       fieldTest.endedJob,
+		"finished":    fieldTest.finishedJob,
 		"applied":     fieldTest.appliedSchedule,
 		"rates":       fieldTest.limitedGroup,
 		"until-empty": fieldTest.untilEmpty,
@@ -78,6 +79,14 @@ func (f fieldTest) endedJob() {
 	f.wantOutput("0 dead 0", "queue", "show", f.name)
 }
 
+func (f fieldTest) finishedJob() {
+	id := f.sendKept("x")
+	f.out("delete", f.name, id)
+	f.wantFailure(cli.ExitNotFound, "is cancelled, and the queue only keeps its record", "retry", f.name, id)
+	f.wantNotes([]string{"use --state finished"}, "peek", f.name, "--state", "any")
+	f.wantNotes([]string{"No message matches"}, "peek", f.name, "--text", "other")
+}
+
 func (f fieldTest) appliedSchedule() {
 	file := filepath.Join(f.TempDir(), "file.yaml")
 	write := func(queue, message string) {
@@ -95,6 +104,8 @@ func (f fieldTest) appliedSchedule() {
 		f.wantFailure(cli.ExitUsage, c[2], "apply", "-f", file)
 		f.wantFailure(cli.ExitNotFound, "not found", "queue", "show", "unique")
 	}
+	const twoZones = "queues: [{name: $}]\nschedules: [{name: $, queue: $, cron: '@daily Asia/Tokyo', time_zone: UTC, message: {MessageBody: x}}]"
+	f.wantFailure(cli.ExitUsage, "but time_zone is UTC", f.applying(twoZones)...)
 	write("max_per_period: 5, rate_period: 1h, fresh_attempts: true", key+"IfExists: ignore")
 	f.out("apply", "-f", file)
 	f.wantOutput("max_per_period: 5 rate_period: 1h fresh_attempts: true", "export")

@@ -49,9 +49,9 @@ type State struct {
 	Results  *idempotency.Results
 	Audit    *audit.Trail
 
-	HasOwner  func(store.Due) bool             // the record that a timer belongs to exists
-	HasPassed func(queue, number uint64) bool  // the bytes of a job are counted
-	SetsOf    func(*jobstate.Message) []uint64 // the IDs of the sets that count a job
+	HasOwner  func(store.Due) bool                             // the record that a timer belongs to exists
+	HasPassed func(queue, number uint64) bool                  // the bytes of a job are counted
+	SetsOf    func(queue uint64, m *jobstate.Message) []uint64 // the IDs of the sets that count a job
 }
 
 // limiterNamed returns a limiter, or nil.
@@ -236,14 +236,14 @@ var (
 	tablesOfQueues = []func(uint64) (lower, upper []byte){
 		store.Messages, store.States, store.Ready, store.Timelines, store.Failures, store.Outputs, store.Groups, store.Turns, store.Keys,
 		store.Index, store.IndexOf, store.GroupRates, store.Steps, store.Notices, store.LiveOutputs,
-		store.CustomerSchedules, store.Planned, store.Labels, store.Hashes,
+		store.CustomerSchedules, store.Planned, store.Labels, store.Hashes, store.Guests,
 	}
 	tablesOfScopes = []func(uint64) (lower, upper []byte){store.Results, store.ResultsOf}
 	singleRecords  = [][]byte{store.ClusterKey(), store.ClockKey(), store.KeysKey(), store.IssuersKey(), store.UncountedKey()}
 	otherTables    = [][]byte{
 		store.QueueKey(""), store.SetKey(""), store.SetMessageKey(0), store.TaskKey(0), store.ScheduleKey(""), store.UserKey(""),
 		store.APIKey(nil), store.MemberKey(""), store.ScopeKey(0), store.ClientKey(0), store.AuditKey(0), store.Due{}.Key(),
-		store.OrphansKey(0), store.RemainsKey(0), store.FamilyKey(0), store.QuotaKey(""),
+		store.OrphansKey(0), store.RemainsKey(0), store.FamilyKey(0), store.QuotaKey(""), store.LogoutKey(0, 0),
 	}
 )
 

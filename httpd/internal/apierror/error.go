@@ -99,6 +99,9 @@ var Explanations = map[string]explanation{
 	errcode.TargetNotFound:  {http.StatusNotFound, "The message was not moved, because there is no queue {name}. Create it, or choose another one."},
 	errcode.NoSource:        {http.StatusNotFound, "The message was not moved, because it did not die in a queue that still exists. Name a queue."},
 	errcode.MessageNotFound: {http.StatusNotFound, "Message not found. It was already deleted, or it belongs to another queue."},
+	errcode.JobDone:         {http.StatusNotFound, "The job is done" + onlyKept},
+	errcode.JobCancelled:    {http.StatusNotFound, "The job is cancelled" + onlyKept},
+	errcode.JobExpired:      {http.StatusNotFound, "The job has expired" + onlyKept},
 	errcode.KeyNotTaken: {http.StatusNotFound, "No message has this MessageDeduplicationId now. Its job has ended or moved, or was never sent. " +
 		"With Ended (--ended in commands), a key also finds a dead or kept job."},
 	errcode.ReceiptInvalid: {http.StatusNotFound, fmt.Sprintf("This cluster has not created this ReceiptHandle. "+
@@ -139,6 +142,7 @@ var Explanations = map[string]explanation{
 	errcode.SetSealed:          {http.StatusConflict, "The set is sealed, so only follow-up jobs and children of its members can join it. Use another set."},
 	errcode.SetExpired:         {http.StatusConflict, "The set has expired, because it got neither a member nor its seal for a day. Use another set."},
 	errcode.TooManySets:        {http.StatusConflict, "The cluster has {count} sets that have not ended, and the limit is {limit}. Seal or delete a set first."},
+	errcode.TooManySetsOfJob:   {http.StatusConflict, "{count} sets have joined the job with this MessageDeduplicationId, and the limit is {limit}. Send again when that job has finished, or use another key."},
 	errcode.TooManyOwnSets:     {http.StatusConflict, "You have {count} sets that have not ended, and the limit for one caller is {limit}. Seal or delete one of them first."},
 	errcode.TooManyWaits:       {http.StatusConflict, "{count} callers are waiting for jobs and sets, and the limit is {limit}. Retry later, or ask without waiting."},
 	errcode.TooManyIssuers:     {http.StatusConflict, "The cluster has {count} trusted issuers, and the limit is {limit}. Delete one first."},
@@ -330,3 +334,6 @@ var Explanations = map[string]explanation{
 
 	auth.CodeInternal: {http.StatusInternalServerError, "Internal error. Search the log of the node for this request ID."},
 }
+
+// onlyKept completes the sentence about a finished job.
+const onlyKept = `, and the queue only keeps its record, so nothing has changed. To run it again, rerun it ("fastqueue rerun").`
