@@ -203,6 +203,7 @@ const (
 	CodeHasParent          = "has_parent"             // retry the parent of this dead child instead
 	CodeWrongState         = "wrong_state"            // Edit takes no job that runs or waits, Rerun only finished ones, and OnlyFailed only failures
 	CodeJobChanged         = "job_changed"            // IfVersion only: the job has moved on
+	CodeSettingsChanged    = "settings_changed"       // an update with IfVersion only: read the settings again
 	CodeJobNotDead         = "job_not_dead"           // Redo takes only dead jobs and dead letters
 	CodeConfirmationNeeded = "confirmation_needed"    // see QueueUpdate.DeleteUpTo and PurgeQueue
 	CodeCompensationsHeld  = "compensations_held"     // Stop the job, or cancel it with Force

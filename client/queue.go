@@ -23,6 +23,10 @@ type Queue struct {
 	// Warning names settings that contradict each other. Only CreateQueue, UpdateQueue and Queue set it.
 	Warning string `json:"warning,omitzero"`
 
+	// Version is for QueueUpdate.IfVersion. QueueDetails has it, and so has the result of an update with IfVersion. It is empty
+	// until the upgrade of a cluster has ended.
+	Version string `json:"version,omitzero"`
+
 	// PendingNotices counts the notices of deaths that wait because the queue in on_dead is full or
 	// missing, and DroppedNotices those beyond twice MaxLength. Only QueueDetails has them.
 	PendingNotices int64 `json:"pending_notices,omitzero"`

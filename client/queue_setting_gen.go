@@ -63,6 +63,9 @@ type QueueDetails struct {
 	Created          time.Time `json:"created"`
 	Modified         time.Time `json:"modified"` // last update of the settings
 
+	// DeployRecord is what sync and apply remember of earlier deploys. Its content can change with each release.
+	DeployRecord map[string]string `json:"deploy_record,omitempty"`
+
 	SelfRegistered bool   `json:"self_registered,omitzero"` // a self-registered user has created it, so it is public
 	Refusal        string `json:"refusal,omitzero"`         // why this caller must not use it in place of a queue of its own
 
@@ -349,6 +352,10 @@ type QueueUpdate struct {
 	// Retention would delete more, or if it clears OnDead while more notices wait. From 0 to
 	// 1,000,000,000,000. Only an update takes it.
 	DeleteUpTo *int64 `json:"delete_up_to,omitzero"`
+	// The version in the details of the queue. If another request has changed its settings since
+	// you read them, nothing changes, and the update fails with the code settings_changed. Only an
+	// update takes it.
+	IfVersion *string `json:"if_version,omitzero"`
 	// The existing limiter whose limits this queue shares with up to 99 others. The queue's own
 	// limits still apply. Joining needs the send permission on the limiter. An empty name means
 	// none.

@@ -37,6 +37,9 @@ type Schedule struct {
 
 	// DuplicateOf is the ID of the message that had the Key at the last planned time, so that nothing was sent.
 	DuplicateOf string `json:"duplicate_of,omitempty"`
+
+	// Version is for ScheduleUpdate.IfVersion. Only Schedule and Schedules set it.
+	Version string `json:"version,omitzero"`
 }
 
 // ScheduleUpdate changes the fields of a schedule that are not nil. ScheduleSettings explains them.
@@ -46,6 +49,10 @@ type ScheduleUpdate struct {
 	Queue    *string  `json:"queue,omitzero"`     // gets the message, and must exist
 	Message  *Message `json:"message,omitzero"`   // replaces the whole message, with all its options
 	Paused   *bool    `json:"paused,omitzero"`    // false resumes it, without messages for the missed times
+
+	// IfVersion is the Version that you have read. If another request has changed the schedule since, nothing changes,
+	// and the update fails with CodeSettingsChanged. Empty means any version.
+	IfVersion string `json:"if_version,omitzero"`
 }
 
 // CreateSchedule creates a schedule. It fails with CodeScheduleExists if the name is taken.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/limits"
+	"github.com/fastqueue/fastqueue/fsm/versions"
 )
 
 // speaker generates commands for a few queues and users. It reuses receipts, logins and API keys
@@ -151,7 +152,9 @@ func (s *speaker) queueCommand(t *rapid.T) *fsmpb.Command {
 	case n < 6:
 		c.Op = s.create(t, queue).Op
 	case n < 11:
-		c.Op = &fsmpb.Command_UpdateQueue{UpdateQueue: s.update(t, queue)}
+		u := s.update(t, queue)
+		u.IfVersion = s.ifVersion(t, versionOf(s.model.queues[queue], (*modelQueue).version))
+		c.Op = &fsmpb.Command_UpdateQueue{UpdateQueue: u}
 	case n < 12:
 		c.Op = &fsmpb.Command_DeleteQueue{DeleteQueue: &fsmpb.DeleteQueue{Name: queue, IfEmpty: rapid.Bool().Draw(t, "if empty")}}
 		c.GetDeleteQueue().IfUnused = rapid.Bool().Draw(t, "if unused")
@@ -350,6 +353,7 @@ func (s *speaker) userCommand(t *rapid.T) *fsmpb.Command {
 		if rapid.Bool().Draw(t, "with days") {
 			u.ExpiresInDays = proto.Uint32(uint32(draw(t, "days", 0, 2)))
 		}
+		u.IfVersion = s.ifVersion(t, versionOf(s.model.key(u.Id), versions.OfAPIKey))
 		c.Op = &fsmpb.Command_UpdateApiKey{UpdateApiKey: u}
 	case n < 83:
 		c.Op = &fsmpb.Command_RecordKeyUse{RecordKeyUse: &fsmpb.RecordKeyUse{Id: uint64(draw(t, "id", 1, 30))}}
@@ -364,7 +368,8 @@ func (s *speaker) userCommand(t *rapid.T) *fsmpb.Command {
 		if name == "admin" && draw(t, "stays admin", 0, 4) > 0 {
 			can = append(can, &fsmpb.Right{Verb: fsmpb.Verb_ADMIN})
 		}
-		c.Op = &fsmpb.Command_SetRights{SetRights: &fsmpb.SetRights{Name: name, Can: can}}
+		version := s.ifVersion(t, versionOf(s.model.users[name], versions.OfUser))
+		c.Op = &fsmpb.Command_SetRights{SetRights: &fsmpb.SetRights{Name: name, Can: can, IfVersion: version}}
 	}
 	return c
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/access"
 	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/versions"
 )
 
 // subject returns the caller of a trusted issuer, or nil.
@@ -34,6 +35,10 @@ func (m *model) putIssuer(by *modelCaller, c *fsmpb.Issuer) *fsmpb.Result {
 		return err
 	}
 	next, old := proto.CloneOf(c), m.issuers[c.Name]
+	if isOutdated(c.IfVersion, versionOf(old, versions.OfIssuer)) {
+		return coded(errcode.SettingsChanged)
+	}
+	next.IfVersion = ""
 	ids := map[string][]uint64{} // of the old rules, by their claims
 	claims := func(r *fsmpb.IssuerRule) string { return string(encode(&fsmpb.IssuerRule{Claims: r.Claims})) }
 	if old != nil && old.Url == c.Url && old.Audience == c.Audience {
@@ -84,6 +89,7 @@ func (s *speaker) issuerCommand(t *rapid.T) *fsmpb.Command {
 	for range draw(t, "rules", 1, 3) {
 		issuer.Rules = append(issuer.Rules, &fsmpb.IssuerRule{Claims: []*fsmpb.Tag{{Name: "groups", Value: one(t, "group", []string{"g", "h"})}}, Can: s.rights(t)})
 	}
+	issuer.IfVersion = s.ifVersion(t, versionOf(s.model.issuers[name], versions.OfIssuer))
 	c.Op = &fsmpb.Command_PutIssuer{PutIssuer: issuer}
 	return c
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/access"
 	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/versions"
 )
 
 // ownsKeys reports whether a caller is no admin, but may delete the keys of one user.
@@ -60,6 +61,8 @@ func (m *model) updateKey(by *modelCaller, c *fsmpb.UpdateAPIKey) *fsmpb.Result 
 	switch {
 	case k == nil:
 		return coded(errcode.APIKeyNotFound)
+	case isOutdated(c.IfVersion, versions.OfAPIKey(k)):
+		return coded(errcode.SettingsChanged)
 	case isModelAdmin(c.Can), k.Owner != "" && len(c.Can) > 0:
 		return coded(errcode.Invalid)
 	case len(c.Can) > 0:

@@ -59,7 +59,7 @@ func (m *model) membersOf(l *modelQueue) (all []*modelQueue) {
 // fitsLimiter reports whether all settings of a limiter have an effect or their default.
 func fitsLimiter(s *fsmpb.QueueSettings) bool {
 	rest := proto.CloneOf(s)
-	rest.Limiter, rest.MaxLeased, rest.MaxLeasedPerGroup, rest.Paused, rest.Tags = 0, 0, 0, 0, nil
+	rest.Limiter, rest.MaxLeased, rest.MaxLeasedPerGroup, rest.Paused, rest.Tags, rest.DeployRecord = 0, 0, 0, 0, nil, nil
 	rest.MaxPerSecond, rest.MaxPerPeriod, rest.MaxPerPeriodPerGroup, rest.RatePeriodS = 0, 0, 0, 0
 	return hasOnlyDefaults(rest)
 }

@@ -67,6 +67,7 @@ func (s *speaker) quotaCommand(t *rapid.T, queue string) *fsmpb.Command {
 		times := one(t, "times", []int64{2, 3, 1, 6})
 		c.MaxBytes = new(open/times + one(t, "room", []int64{0, 0, 1, 300}))
 	}
+	c.IfVersion = s.ifVersion(t, versionOf(m.quotas[c.Prefix], quotaVersion))
 	return putQuota(c)
 }
 

@@ -58,6 +58,9 @@ func (m *model) putQuota(by *modelCaller, c *fsmpb.PutQuota) *fsmpb.Result {
 		return err
 	}
 	t := m.quotas[c.Prefix]
+	if isOutdated(c.IfVersion, versionOf(t, quotaVersion)) {
+		return coded(errcode.SettingsChanged)
+	}
 	if t == nil {
 		t = &fsmpb.Quota{Id: m.newID(), Prefix: c.Prefix}
 		m.note("a quota inside another one", m.quotaFor(c.Prefix) != nil)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/versions"
 )
 
 func showSchedule(r *fsmpb.Schedule) *fsmpb.Result {
@@ -36,7 +37,7 @@ func (m *model) scheduleCommand(by *modelCaller, c *fsmpb.Command) *fsmpb.Result
 		m.schedules[r.Name] = r
 		return showSchedule(r)
 	case *fsmpb.Command_UpdateSchedule:
-		return m.updateSchedule(by, op.UpdateSchedule.Schedule)
+		return m.updateSchedule(by, op.UpdateSchedule.Schedule, op.UpdateSchedule.IfVersion)
 	case *fsmpb.Command_DeleteSchedule:
 		if _, err := m.scheduleOf(by, op.DeleteSchedule.Name); err != nil {
 			return err
@@ -79,7 +80,7 @@ func (m *model) scheduleOf(by *modelCaller, name string) (*fsmpb.Schedule, *fsmp
 	return r, by.lacks(fsmpb.Verb_MANAGE, r.Queue)
 }
 
-func (m *model) updateSchedule(by *modelCaller, to *fsmpb.Schedule) *fsmpb.Result {
+func (m *model) updateSchedule(by *modelCaller, to *fsmpb.Schedule, ifVersion string) *fsmpb.Result {
 	r, err := m.scheduleOf(by, to.Name)
 	if err == nil {
 		err = m.maySchedule(by, to.Queue)
@@ -89,6 +90,8 @@ func (m *model) updateSchedule(by *modelCaller, to *fsmpb.Schedule) *fsmpb.Resul
 		return err
 	case r.Version != to.Version:
 		return coded(errcode.ScheduleChanged)
+	case isOutdated(ifVersion, versions.OfSchedule(r)):
+		return coded(errcode.SettingsChanged)
 	}
 	if code := m.queues[to.Queue].invalid(to.Message); code != "" && !to.Paused {
 		return coded(code)
@@ -194,7 +197,7 @@ func (s *speaker) scheduleCommand(t *rapid.T, queue string) *fsmpb.Command {
 		if to.Version = known.Version; draw(t, "stale", 0, 4) == 0 {
 			to.Version++
 		}
-		c.Op = &fsmpb.Command_UpdateSchedule{UpdateSchedule: &fsmpb.UpdateSchedule{Schedule: to}}
+		c.Op = &fsmpb.Command_UpdateSchedule{UpdateSchedule: &fsmpb.UpdateSchedule{Schedule: to, IfVersion: s.ifVersion(t, versions.OfSchedule(known))}}
 	case n < 9:
 		c.Op = &fsmpb.Command_FireSchedule{FireSchedule: &fsmpb.FireSchedule{Name: name}}
 	default:

@@ -142,7 +142,7 @@ func (s *speaker) update(t *rapid.T, name string) *fsmpb.UpdateQueue {
 	if oneIn(t, "with topics", 4) {
 		u.Topics = &fsmpb.TopicList{Names: o.Topics}
 	}
-	switch tag := one(t, "tag", []string{"team", "env"}); draw(t, "tags", 0, 5) {
+	switch tag := one(t, "tag", []string{"team", "fastqueue.app", "env", "fastqueue.state"}); draw(t, "tags", 0, 5) {
 	case 4:
 		u.Tags = []*fsmpb.Tag{{Name: tag, Value: one(t, "value", []string{"", "a", "b"})}}
 	case 5:

@@ -12,6 +12,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/internal/codec"
 	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
 	"github.com/fastqueue/fastqueue/fsm/limits"
+	"github.com/fastqueue/fastqueue/fsm/setting"
 )
 
 // modelSwitches is what a queue must know for its retention and its limits.
@@ -233,6 +234,10 @@ func (m *model) updateSwitches(q *modelQueue, c *fsmpb.UpdateQueue) {
 	}
 	next.Tags = slices.DeleteFunc(next.Tags, func(t *fsmpb.Tag) bool { return slices.Contains(c.RemoveTags, t.Name) })
 	slices.SortFunc(next.Tags, func(a, b *fsmpb.Tag) int { return cmp.Compare(a.Name, b.Name) })
+	if slices.Contains(c.RemoveTags, "fastqueue.state") {
+		next.DeployRecord = nil
+	}
+	m.separateRecord(next)
 	changed := next.RetentionS != q.settings.RetentionS
 	limit, period := q.settings.MaxPerPeriodPerGroup, q.periodMS()
 	if q.settings = next; len(q.groupRates) > 0 && (limit != next.MaxPerPeriodPerGroup || period != q.periodMS()) {
@@ -274,3 +279,14 @@ func (m *model) wantDeliverable(t *rapid.T, f *FSM, name string, q *modelQueue) 
 		t.Fatalf("queue %s: %d messages can be received (%v), in the model %d", name, got, ok, want)
 	}
 }
+
+// separateRecord knows the only entry of the record that the speaker draws.
+func (m *model) separateRecord(s *fsmpb.QueueSettings) {
+	i := slices.IndexFunc(s.Tags, func(t *fsmpb.Tag) bool { return t.Name == "fastqueue.state" })
+	if i >= 0 && m.level >= setting.RecordLevel {
+		s.DeployRecord = []*fsmpb.Tag{s.Tags[i]}
+		s.Tags = slices.Delete(slices.Clone(s.Tags), i, i+1)
+	}
+}
+
+func isAppTag(t *fsmpb.Tag) bool { return t.Name == "fastqueue.app" }

@@ -372,6 +372,12 @@ func (m *model) createQueue(by *modelCaller, name string, settings *fsmpb.QueueS
 
 func (m *model) updateQueue(by *modelCaller, c *fsmpb.UpdateQueue) *fsmpb.Result {
 	q := m.queues[c.Name]
+	if isOutdated(c.IfVersion, q.version()) {
+		return coded(errcode.SettingsChanged)
+	}
+	if by.distrusts(q) && slices.ContainsFunc(c.Tags, isAppTag) {
+		return coded(errcode.Invalid)
+	}
 	if m.hasOtherOrigin(q.selfRegistered, c.GetDeadLetterQueue(), c.GetOnDead()) || m.cannotDieIn(c.Name, c.GetDeadLetterQueue(), q.settings.Fifo) {
 		return coded(errcode.Invalid)
 	}

@@ -49,7 +49,7 @@ func unlessEmpty(topics *fsmpb.QueueTopics) *fsmpb.QueueTopics {
 // fitsTopic reports whether all settings of a topic have an effect or their default.
 func fitsTopic(s *fsmpb.QueueSettings) bool {
 	rest := proto.CloneOf(s)
-	rest.Topic, rest.Fifo, rest.MaxMessageBytes, rest.Tags, rest.Labels = 0, 0, 0, nil, nil
+	rest.Topic, rest.Fifo, rest.MaxMessageBytes, rest.Tags, rest.DeployRecord, rest.Labels = 0, 0, 0, nil, nil, nil
 	rest.DeduplicationWindowS, rest.DeduplicateContent, rest.DeduplicatePerGroup = 0, 0, 0
 	return s.DeduplicationWindowS > 0 && hasOnlyDefaults(rest)
 }

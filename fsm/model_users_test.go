@@ -9,6 +9,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/versions"
 )
 
 // carryOut checks the permissions of the user and applies the command.
@@ -29,6 +30,9 @@ func (m *model) carryOut(c *fsmpb.Command) *fsmpb.Result {
 			return coded(errcode.Invalid)
 		}
 		m.level = op.RaiseLevel.Level
+		for _, q := range m.queues {
+			m.separateRecord(q.settings)
+		}
 		return &fsmpb.Result{}
 	case *fsmpb.Command_PutMember:
 		m.member[op.PutMember.Member.Id] = true
@@ -318,6 +322,8 @@ func (m *model) setRights(by *modelCaller, c *fsmpb.SetRights) *fsmpb.Result {
 	switch {
 	case u == nil:
 		return coded(errcode.UserNotFound)
+	case isOutdated(c.IfVersion, versions.OfUser(u)):
+		return coded(errcode.SettingsChanged)
 	case !isModelAdmin(c.Can) && isModelAdmin(u.Can) && m.admins() == 1:
 		return coded(errcode.LastAdmin)
 	}

@@ -44,6 +44,9 @@ func (s *scenario) queueQuery(verb string, args []string, a arguments) string {
 				fmt.Fprintf(&out, "%s=%d ", option.Name, value)
 			}
 		}
+		if record := q.Settings.DeployRecord; len(record) > 0 {
+			fmt.Fprintf(&out, "record=%s ", tagLine(record))
+		}
 		return fmt.Sprintf("%stags=%s sqs=%s expired=%d\n", out.String(), tagLine(q.Settings.Tags), tagLine(q.Settings.SqsAttributes), q.Expired)
 	}
 	list := &fsmpb.ListQueues{Limit: uint32(s.number(a, "limit", 10)), Prefix: a.options["prefix"], After: a.options["after"]}

@@ -41,7 +41,7 @@ func (s *scenario) quotaCommand(verb string, args []string, a arguments) string 
 		}
 		return fmt.Sprintf("open=%d finished=%d%s\n", q.OpenBytes, q.FinishedBytes, marks)
 	}
-	c := &fsmpb.PutQuota{Prefix: args[0]}
+	c := &fsmpb.PutQuota{Prefix: args[0], IfVersion: s.ifVersion(a)}
 	for name, field := range map[string]**int64{"bytes": &c.MaxBytes, "objects": &c.MaxObjects} {
 		if a.options[name] != "" {
 			*field = new(int64(s.number(a, name, 0)))

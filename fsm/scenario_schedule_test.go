@@ -29,7 +29,7 @@ func (s *scenario) scheduleCommand(verb string, args []string, a arguments) stri
 		if paused, ok := a.options["paused"]; ok {
 			r.Paused = paused == "true"
 		}
-		return s.outcome(&fsmpb.Command{Op: &fsmpb.Command_UpdateSchedule{UpdateSchedule: &fsmpb.UpdateSchedule{Schedule: r}}})
+		return s.outcome(&fsmpb.Command{Op: &fsmpb.Command_UpdateSchedule{UpdateSchedule: &fsmpb.UpdateSchedule{Schedule: r, IfVersion: s.ifVersion(a)}}})
 	case "delete-schedule":
 		return s.outcome(&fsmpb.Command{Op: &fsmpb.Command_DeleteSchedule{DeleteSchedule: &fsmpb.DeleteSchedule{Name: args[0]}}})
 	case "run-schedule":

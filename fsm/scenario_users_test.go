@@ -59,13 +59,13 @@ func (s *scenario) userCommand(verb string, args []string, a arguments) string {
 		f := s.families[s.index(args[0], "f", len(s.families))]
 		return s.outcome(&fsmpb.Command{Op: &fsmpb.Command_Logout{Logout: &fsmpb.Logout{User: f.User, Family: f.Id}}})
 	case "set-rights":
-		return s.outcome(&fsmpb.Command{Op: &fsmpb.Command_SetRights{SetRights: &fsmpb.SetRights{Name: args[0], Can: s.rights(a, "")}}})
+		return s.outcome(&fsmpb.Command{Op: &fsmpb.Command_SetRights{SetRights: &fsmpb.SetRights{Name: args[0], Can: s.rights(a, ""), IfVersion: s.ifVersion(a)}}})
 	case "reset-password":
 		return s.outcome(&fsmpb.Command{Op: &fsmpb.Command_ResetPassword{ResetPassword: &fsmpb.ResetPassword{
 			Name: args[0], PasswordHash: "h3", Local: a.options["local"] == "true",
 		}}})
 	case "put-issuer": // NAME GROUP/RIGHTS... has a rule for each group
-		issuer := &fsmpb.Issuer{Name: args[0], Url: cmp.Or(a.options["url"], "u"), Audience: "a"}
+		issuer := &fsmpb.Issuer{Name: args[0], Url: cmp.Or(a.options["url"], "u"), Audience: "a", IfVersion: s.ifVersion(a)}
 		for _, rule := range args[1:] {
 			group, can, _ := strings.Cut(rule, "/")
 			rights := s.rights(arguments{options: map[string]string{"can": can}}, "")
@@ -79,7 +79,7 @@ func (s *scenario) userCommand(verb string, args []string, a arguments) string {
 	case "delete-api-key":
 		return s.outcome(&fsmpb.Command{Op: &fsmpb.Command_DeleteApiKey{DeleteApiKey: &fsmpb.DeleteAPIKey{Id: s.keyID(args[0])}}})
 	case "update-api-key":
-		c := &fsmpb.UpdateAPIKey{Id: s.keyID(args[0]), Can: s.rights(a, ""), NoSqs: a.options["sqs"] == "false"}
+		c := &fsmpb.UpdateAPIKey{Id: s.keyID(args[0]), Can: s.rights(a, ""), NoSqs: a.options["sqs"] == "false", IfVersion: s.ifVersion(a)}
 		if _, ok := a.options["days"]; ok {
 			c.ExpiresInDays = proto.Uint32(uint32(s.number(a, "days", 0)))
 		}

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/limits"
@@ -347,7 +348,15 @@ func TestSyncPausesNoScheduleOfOthers(t *testing.T) {
 }
 
 func TestRecordLeavesRoomForAllTags(t *testing.T) {
+	leaveRoomForAllTags(newUpgradingAPI(t))
 	a := newStateAPI(t)
+	leaveRoomForAllTags(a)
+	for _, name := range []string{"shop.old", "shop.new"} {
+		a.queueHas(name, `{"deploy_record":{"fastqueue.setting.max_per_second":"5"}}`)
+	}
+}
+
+func leaveRoomForAllTags(a *testAPI) {
 	tagged := func(name string, n int) string {
 		var tags []string
 		for i := range n {
@@ -359,6 +368,62 @@ func TestRecordLeavesRoomForAllTags(t *testing.T) {
 	for _, mode := range []string{"sync", "work", "sync"} {
 		a.lists(a.deploy(mode, "", tagged("old", limits.MaxTags-1), tagged("new", limits.MaxTags-1)), "notes")
 	}
+}
+
+func TestSyncEndsAnyNumberOfSubscriptions(t *testing.T) {
+	a := newStateAPI(t)
+	a.undocumented = true // for speed
+	subscribed := func(from, to int) (queues []string) {
+		var names []string
+		for i := from; i < to; i++ {
+			queues, names = append(queues, jobType(fmt.Sprint("t", i), `,"topic":true`)), append(names, fmt.Sprintf(`"shop.t%d"`, i))
+		}
+		return append(queues, jobType("audit", `,"topics":[`+strings.Join(names, ",")+`]`))
+	}
+	a.deploy("sync", "", subscribed(10, 110)...)
+	a.deploy("sync", "", subscribed(10, 105)...)
+	a.deploy("sync", "", subscribed(0, 0)...)
+	a.lists(a.deploy("work", "", subscribed(10, 110)...), "changes")
+
+	a.deploy("sync", "", subscribed(0, 5)...)
+	a.deploy("sync", "", subscribed(0, 0)...)
+	a.deploy("work", "", subscribed(10, 110)...) // the record has forgotten the oldest five
+	a.lists(a.must("GET", "/v1/queues/shop.audit", ""), "topics", "shop.t105", "shop.t106", "shop.t107", "shop.t108", "shop.t109")
+}
+
+func TestRecordKeepsItsMeaningWhenTheLevelRises(t *testing.T) {
+	a := newUpgradingAPI(t)
+	topic, more := jobType("paid", `,"topic":true`), cronOf("ship", "0 2 * * *")+`,"needs":["shop.ship"]`
+	old := []string{topic, jobType("ship", `,"topics":["shop.paid"],"max_per_second":5`)}
+	a.deploy("sync", more, old...)
+	a.deploy("sync", "", topic, jobType("ship", ""))
+	a.queueHas("shop.ship", `{"tags":{"fastqueue.state":"synced"}}`)
+
+	node := a.server.node.(upgradingNode).stateNode
+	a.use(node)
+	a.propose(&fsmpb.Command{Op: &fsmpb.Command_RaiseLevel{RaiseLevel: &fsmpb.RaiseLevel{Level: fsm.MaxLevel}}})
+	a.wantIn("GET", "/v1/queues/shop.ship", "", 200, `"tags":{"fastqueue.app":"shop/python"}`)
+	a.lists(a.deploy("work", more, old...), "changes")
+	a.lists(a.deploy("prune", more, topic, jobType("ship", "")), "changes",
+		"update queue shop.ship: max_per_second: 5 -> 0", "update schedule shop.ship: paused: true -> false")
+}
+
+func TestRecordHasLimits(t *testing.T) {
+	a := newQueueAPI(t, "")
+	a.undocumented = true
+	a.rejectsWith(a.do("POST", deploymentsPath, declarations("sync", "", jobType("mail", `,"tags":{"fastqueue.state":"mine"}`))),
+		400, "invalid", `tags must not have "fastqueue.state"`)
+	write := func(entries int, value string) reply {
+		var tags []string
+		for i := range entries {
+			tags = append(tags, fmt.Sprintf(`"fastqueue.paused.%d":%q`, i, value))
+		}
+		return a.do("PATCH", "/v1/queues/q", `{"tags":{`+strings.Join(tags, ",")+`}}`)
+	}
+	a.shows(write(limits.MaxRecordEntries, ""), `{"name":"q"}`)
+	a.rejectsWith(write(limits.MaxRecordEntries+1, ""), 409, errcode.LimitReached, "deploy_record")
+	a.rejectsWith(write(100, strings.Repeat("x", 200)), 409, errcode.LimitReached, "deploy_record")
+	a.rejectsWith(write(1_000, ""), 400, "invalid", "at most 50")
 }
 
 func TestDeploymentKeepsTheGuards(t *testing.T) {

@@ -298,7 +298,12 @@ paths:
         '401': {$ref: '#/components/responses/Unauthenticated'}
         '403': {$ref: '#/components/responses/Forbidden'}
         '404': {$ref: '#/components/responses/UserNotFound'}
-        '409': {$ref: '#/components/responses/LastAdmin'}
+        '409':
+          description: |
+            - `last_admin`: This is the last admin. Give the right `admin` to another user first.
+            - `settings_changed`: The version differs from `if_version`. Read it again.
+            - `upgrade_unfinished`: `if_version` works one hour after the last node was upgraded.
+          content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
         default: {$ref: '#/components/responses/Error'}
 
     delete:
@@ -423,6 +428,8 @@ paths:
         '409':
           description: |
             - `limit_reached`: The cluster has too many issuers.
+            - `settings_changed`: The version differs from `if_version`. Read it again.
+            - `upgrade_unfinished`: `if_version` works one hour after the last node was upgraded.
           content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
         default: {$ref: '#/components/responses/Error'}
     delete:
@@ -552,6 +559,11 @@ paths:
         '401': {$ref: '#/components/responses/Unauthenticated'}
         '403': {$ref: '#/components/responses/Forbidden'}
         '404': {$ref: '#/components/responses/APIKeyNotFound'}
+        '409':
+          description: |
+            - `settings_changed`: The version differs from `if_version`. Read it again.
+            - `upgrade_unfinished`: `if_version` works one hour after the last node was upgraded.
+          content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
         default: {$ref: '#/components/responses/Error'}
     delete:
       operationId: deleteAPIKey
@@ -744,6 +756,8 @@ paths:
           description: |
             - `limit_reached`: There would be too many tags, topics, subscribers or members of a limiter.
             - `confirmation_needed`: The new settings would delete more waiting messages than `delete_up_to` allows.
+            - `settings_changed`: The version differs from `if_version`. Read it again.
+            - `upgrade_unfinished`: `if_version` works one hour after the last node was upgraded.
           content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
         '507': {$ref: '#/components/responses/DiskLow'}
         default: {$ref: '#/components/responses/Error'}
@@ -1097,7 +1111,8 @@ paths:
       description: |
         The libraries send what a program declares. The node checks all declarations, and then makes the changes as separate
         commands, each with the rights of the caller. After an error or a lost response, repeat the request to finish them.
-        Of two requests at once, the one that ends last leaves all its declarations.
+        Of two requests at once, the one that ends last leaves all its declarations. If another request changes a queue or a schedule
+        between the node's read and its update, the node plans again.
       requestBody:
         required: true
         content:
@@ -1180,6 +1195,8 @@ paths:
         '409':
           description: |
             - `limit_reached`: The cluster has too many quotas.
+            - `settings_changed`: The version differs from `if_version`. Read it again.
+            - `upgrade_unfinished`: `if_version` works one hour after the last node was upgraded.
           content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
         default: {$ref: '#/components/responses/Error'}
     delete:
@@ -1514,6 +1531,8 @@ paths:
         '409':
           description: |
             - `schedule_changed`: Another request has changed the schedule at the same time. Retry the request.
+            - `settings_changed`: The version differs from `if_version`. Read it again.
+            - `upgrade_unfinished`: `if_version` works one hour after the last node was upgraded.
           content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
         '507': {$ref: '#/components/responses/DiskLow'}
         default: {$ref: '#/components/responses/Error'}
@@ -2811,12 +2830,25 @@ components:
         username: {type: string}
         can: {$ref: '#/components/schemas/Rights'}
         created: {type: string, format: date-time, nullable: true, description: '`null` if it is not known.'}
+        version: {$ref: '#/components/schemas/SettingsVersion'}
+    SettingsVersion:
+      type: string
+      description: |
+        For `if_version`. It changes with the settings, and not with use. Only the response to a `GET` has it. It is missing
+        until an upgrade of the cluster has ended.
+    IfSettingsVersion:
+      type: string
+      description: |
+        The `version` that you have read. If another request has changed the settings since, nothing changes, and the request fails
+        with `settings_changed`. `none` means that a quota or an issuer must not exist yet. Without a version, the request applies
+        in any case.
     UserChange:
       type: object
       additionalProperties: false
       required: [can]
       properties:
         can: {$ref: '#/components/schemas/Rights'}
+        if_version: {$ref: '#/components/schemas/IfSettingsVersion'}
     UserRights:
       type: object
       required: [username, can]
@@ -2841,6 +2873,7 @@ components:
         max_bytes: &maxBytes {type: integer, format: int64, minimum: 0, description: The limit for `bytes`. 0 means no limit.}
         max_objects: &maxObjects {type: integer, format: int64, minimum: 0, description: The limit for `objects`. 0 means no limit.}
         full: &quotaFull {type: boolean, description: 'Sends of producers get `queue_full`, whatever the usage. Workers continue.'}
+        if_version: {$ref: '#/components/schemas/IfSettingsVersion'}
     Quota:
       type: object
       required: [prefix, max_bytes, max_objects, full, bytes, open_bytes, finished_bytes, objects]
@@ -2858,6 +2891,7 @@ components:
           description: |
             Only in the list, if the quota has deleted finished jobs in the last 15 minutes. A node forgets
             this when it restarts.
+        version: {$ref: '#/components/schemas/SettingsVersion'}
     Quotas:
       type: object
       required: [quotas, counting]
@@ -2884,6 +2918,7 @@ components:
         client_secret:
           type: string
           description: For the console. If it is missing, the stored one stays, unless `url` or `audience` changes. An empty one removes it.
+        if_version: {$ref: '#/components/schemas/IfSettingsVersion'}
     IssuerRule:
       type: object
       additionalProperties: false
@@ -2912,6 +2947,7 @@ components:
         login: *login
         scopes: *scopes
         client_secret_fingerprint: {type: string, description: Changes with `client_secret`.}
+        version: {$ref: '#/components/schemas/SettingsVersion'}
     Issuers:
       type: object
       required: [issuers]
@@ -2966,6 +3002,7 @@ components:
         can: {$ref: '#/components/schemas/KeyRights'}
         expires_in_days: {$ref: '#/components/schemas/ExpiresInDays'}
         sqs: {type: boolean, enum: [false], description: Revokes the credential for Amazon SQS clients at once and forever.}
+        if_version: {$ref: '#/components/schemas/IfSettingsVersion'}
     CreatedAPIKey:
       type: object
       required: [key, id, name, can, hint, created, created_by, expires, last_used, expired, sqs]
@@ -2985,6 +3022,7 @@ components:
         last_used: {type: string, format: date-time, nullable: true}
         expired: {type: boolean}
         sqs: {type: boolean, description: Whether the key has a credential for Amazon SQS clients.}
+        version: {$ref: '#/components/schemas/SettingsVersion'}
     APIKeys:
       type: object
       required: [api_keys]
@@ -3010,6 +3048,7 @@ components:
           description: The hour of the last use, or `null` if the key was never used.
         expired: {type: boolean, description: Expired keys count towards the limit until you delete them.}
         sqs: {type: boolean, description: Whether the key has a credential for Amazon SQS clients.}
+        version: {$ref: '#/components/schemas/SettingsVersion'}
 
     NewQueue:
       type: object
@@ -3131,6 +3170,12 @@ components:
             How many waiting messages this update may delete. An update fails with their number if
             its `retention` would delete more, or if it clears `on_dead` while more notices wait.
             From 0 to 1,000,000,000,000. Only an update takes it.
+        if_version:
+          type: string
+          description: >-
+            The version in the details of the queue. If another request has changed its settings
+            since you read them, nothing changes, and the update fails with the code
+            settings_changed. Only an update takes it.
         fifo:
           type: boolean
           description: An error, because only a new queue can have this setting.
@@ -3514,6 +3559,7 @@ components:
         max_length: {type: integer, description: The maximum number of messages.}
         visibility_timeout: {type: integer, description: Seconds that a consumer has to delete a received message.}
         warning: {$ref: '#/components/schemas/Warning'}
+        version: {type: string, description: 'The new version. Only after an update with `if_version`.'}
     QueueDetails:
       type: object
       # openapi_details: begin. Generated from scripts/settings. DO NOT EDIT.
@@ -3744,6 +3790,13 @@ components:
             have a key, the age can come from a sample and be too low.
         created: {type: string, format: date-time}
         modified: {type: string, format: date-time, description: When the settings were last updated.}
+        version: {$ref: '#/components/schemas/SettingsVersion'}
+        deploy_record:
+          type: object
+          additionalProperties: {type: string}
+          description: |
+            What `sync` and `apply` remember of earlier deploys. The tag `fastqueue.state`, and tags that begin with `fastqueue.ended.`,
+            `fastqueue.paused` or `fastqueue.setting.`, are stored here. They do not count as tags, and their meaning can change.
         bytes: {type: integer, format: int64, description: 'The size of all jobs, as a quota counts it.'}
         finished_bytes: {type: integer, format: int64, description: The part of `bytes` that finished jobs take.}
         stalled: {type: boolean, description: 'The queue runs one job at a time to its end, because its jobs keep growing at three times its quota.'}
@@ -5452,6 +5505,7 @@ components:
         queue: {$ref: '#/components/schemas/QueueName'}
         message: {$ref: '#/components/schemas/ScheduledMessage'}
         paused: {type: boolean}
+        if_version: {$ref: '#/components/schemas/IfSettingsVersion'}
     QueueName:
       type: string
       pattern: '^[A-Za-z0-9_-][A-Za-z0-9._-]{0,79}$'
@@ -5548,6 +5602,7 @@ components:
           description: Only if the last message was skipped. It is the ID of the message that had its `MessageDeduplicationId`.
         created: {type: string, format: date-time}
         created_by: {type: string, description: The user or API key that created the schedule.}
+        version: {$ref: '#/components/schemas/SettingsVersion'}
 
     NewSet:
       type: object

@@ -30,7 +30,7 @@ var requestTypes = map[string]any{
 	"ChangeMessageVisibilityBatch": wire.BatchOf[wire.VisibilityEntry]{}, "VisibilityEntry": wire.VisibilityEntry{}, "NewLeader": clusterapi.NewLeader{}, "NewJoinToken": clusterapi.NewJoinToken{},
 	"ClockAdvance": clusterapi.ClockAdvance{}, "Erasure": job.ErasureRequest{}, "NewCustomerSchedule": schedule.NewCustomerSchedule{},
 	"TaskChange": job.TaskChange{}, "PeekMessage": wire.PeekRequest{}, "SampleMessages": job.SampleRequest{}, "MessageFilter": wire.MessageFilter{},
-	"NewSchedule": schedule.NewSchedule{}, "ScheduleChange": schedule.Fields{}, "ScheduledMessage": wire.MessageFields{}, "FollowUp": wire.FollowUp{},
+	"NewSchedule": schedule.NewSchedule{}, "ScheduleChange": schedule.Change{}, "ScheduledMessage": wire.MessageFields{}, "FollowUp": wire.FollowUp{},
 	"ReturnMessage": wire.ReturnRequest{}, "ReturnMessageBatch": wire.BatchOf[wire.ReturnEntry]{}, "ReturnEntry": wire.ReturnEntry{}, "NewSet": job.NewSet{},
 	"NewIssuer": access.NewIssuer{}, "SavedStep": wire.SavedStep{}, "Wait": wire.JobWait{}, "Child": wire.SendFields{}, "SignalMessage": wire.SignalRequest{},
 	"NewTry": wire.NewTry{}, "StopMessage": wire.StopRequest{}, "Restart": wire.Restart{}, "Claim": wire.Claim{}, "QuotaChange": queue.QuotaChange{},
@@ -67,7 +67,8 @@ func detailsType() any {
 	always := queue.Details{Info: &fsmpb.QueueInfo{}}.Object()
 	all := queue.Details{Info: &fsmpb.QueueInfo{NeededBy: &fsmpb.QueueNeeds{}, LongPolls: new(uint32), PendingNotices: 1, BlockedBy: &fsmpb.Blocker{},
 		Pause: &fsmpb.JobPause{}, PausedGroups: 1, Hung: &fsmpb.HungJobs{}, FailingSinceMs: 1, Topics: &fsmpb.QueueTopics{}, Limiter: &fsmpb.LimiterInfo{},
-		SelfRegistered: true, Untrusted: true, Keyless: true}}.Object()
+		SelfRegistered: true, Untrusted: true, Keyless: true, SettingsVersion: "1",
+		Settings: &fsmpb.QueueSettings{DeployRecord: []*fsmpb.Tag{{}}}}}.Object()
 	all = slices.DeleteFunc(all, func(m queue.Member) bool { return m.Name == "missed" }) // a topic has it, too
 	all = append(all, queue.ViewOfTopics(&fsmpb.QueueInfo{Settings: &fsmpb.QueueSettings{Topic: 1}, Subscribers: []*fsmpb.Subscriber{{}}})...)
 	for i := range all {

@@ -17,7 +17,7 @@ func TestQuotaChangesOnlyTheGivenFields(t *testing.T) {
 	a.must("PATCH", "/v1/quotas/other.", `{}`)
 	a.token = a.keyWith("manage q*")
 	a.expect("GET", "/v1/quotas", "", 200, `{"quotas":[{"prefix":"q","max_bytes":5000,"max_objects":0,`+
-		`"full":true,"bytes":103,"open_bytes":103,"finished_bytes":0,"objects":1}],"counting":false}`)
+		`"full":true,"bytes":103,"open_bytes":103,"finished_bytes":0,"objects":1,"version":"9213bdaeddbe2240"}],"counting":false}`)
 }
 
 func TestInvalidQuotas(t *testing.T) {

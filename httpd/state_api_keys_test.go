@@ -34,7 +34,7 @@ func TestAPIKeyIsShownOnce(t *testing.T) {
 	}
 	a.as(key, func() { a.must("POST", "/v1/queues", `{"name":"q"}`) })
 	<-a.server.node.(*stateNode).used
-	end := fmt.Sprintf(`"sqs":true,"fingerprint":"%x"}]}`, hash[:16])
+	end := fmt.Sprintf(`"sqs":true,"fingerprint":"%x","version":"4b03f1bfe93f2e9f"}]}`, hash[:16])
 	entry = `{` + entry + `"2027-01-15T08:00:00Z","expired":`
 	a.expect("GET", "/v1/auth/api-keys", "", 200, `{"api_keys":[`+entry+`false,`+end)
 

@@ -159,7 +159,7 @@ func TestQueueDetailsAndPurge(t *testing.T) {
 		`"max_attempts":0,"retry_delay":1,"max_retry_delay":300,"dead_letter_queue":"","delay":0,"retention":0,"wait_time":0,"max_message_bytes":1048576,"paused":false,"max_leased":1000000,`+
 		`"max_leased_per_group":0,"max_per_second":0,"max_per_period":0,"max_per_period_per_group":0,"rate_period":60,`+
 		`"fifo":false,"deduplication_window":300,"deduplicate_content":false,`+
-		`"deduplicate_per_group":false,"keep_finished":0,"max_finished":1000000,"fresh_attempts":false,"topic":false,"delete_when_idle":0,"workflow":false,"edition":2,"limiter":false,"interruptible":false,"max_schedules":0,"on_dead":"","limited_by":"","tags":{},"sqs_attributes":{},"topics":[],"labels":[],"ready":0,"leased":0,"delayed":0,"dead":0,"finished":0,"waiting":0,"oldest_message_age":0,"created":"2027-01-15T08:00:00Z","modified":"2027-01-15T08:00:00Z","bytes":0,"finished_bytes":0,"stalled":false,"held_back":0,"demand":0,"schedules":0}`)
+		`"deduplicate_per_group":false,"keep_finished":0,"max_finished":1000000,"fresh_attempts":false,"topic":false,"delete_when_idle":0,"workflow":false,"edition":2,"limiter":false,"interruptible":false,"max_schedules":0,"on_dead":"","limited_by":"","tags":{},"sqs_attributes":{},"topics":[],"labels":[],"ready":0,"leased":0,"delayed":0,"dead":0,"finished":0,"waiting":0,"oldest_message_age":0,"created":"2027-01-15T08:00:00Z","modified":"2027-01-15T08:00:00Z","bytes":0,"finished_bytes":0,"stalled":false,"held_back":0,"demand":0,"schedules":0,"version":"d31c29ba72fc3ad3"}`)
 	a.must("POST", "/v1/queue/q", `{"Action":"SendMessage","MessageBody":"a"}`)
 	a.must("POST", "/v1/queue/q", `{"Action":"SendMessage","MessageBody":"b"}`)
 	a.must("POST", "/v1/queue/q", `{"Action":"SendMessage","MessageBody":"c","DelaySeconds":60}`)
@@ -169,7 +169,7 @@ func TestQueueDetailsAndPurge(t *testing.T) {
 		`"max_attempts":0,"retry_delay":1,"max_retry_delay":300,"dead_letter_queue":"","delay":0,"retention":0,"wait_time":0,"max_message_bytes":1048576,"paused":false,"max_leased":1000000,`+
 		`"max_leased_per_group":0,"max_per_second":0,"max_per_period":0,"max_per_period_per_group":0,"rate_period":60,`+
 		`"fifo":false,"deduplication_window":300,"deduplicate_content":false,`+
-		`"deduplicate_per_group":false,"keep_finished":0,"max_finished":1000000,"fresh_attempts":false,"topic":false,"delete_when_idle":0,"workflow":false,"edition":2,"limiter":false,"interruptible":false,"max_schedules":0,"on_dead":"","limited_by":"","tags":{},"sqs_attributes":{},"topics":[],"labels":[],"ready":1,"leased":1,"delayed":1,"dead":0,"finished":0,"waiting":0,"oldest_message_age":7,"created":"2027-01-15T08:00:00Z","modified":"2027-01-15T08:00:00Z","bytes":309,"finished_bytes":0,"stalled":false,"held_back":0,"demand":2,"schedules":0}`)
+		`"deduplicate_per_group":false,"keep_finished":0,"max_finished":1000000,"fresh_attempts":false,"topic":false,"delete_when_idle":0,"workflow":false,"edition":2,"limiter":false,"interruptible":false,"max_schedules":0,"on_dead":"","limited_by":"","tags":{},"sqs_attributes":{},"topics":[],"labels":[],"ready":1,"leased":1,"delayed":1,"dead":0,"finished":0,"waiting":0,"oldest_message_age":7,"created":"2027-01-15T08:00:00Z","modified":"2027-01-15T08:00:00Z","bytes":309,"finished_bytes":0,"stalled":false,"held_back":0,"demand":2,"schedules":0,"version":"d31c29ba72fc3ad3"}`)
 	a.must("PATCH", "/v1/queues/q", `{"max_attempts":3}`)
 	one := a.must("GET", "/v1/queues/q", "")
 	if one.text("created") != "2027-01-15T08:00:00Z" || one.text("modified") != "2027-01-15T08:00:07Z" {

@@ -35,9 +35,9 @@ func TestUsersAreListedAndGetRights(t *testing.T) {
 	a := newStateAPI(t)
 	a.user("ada+x/y")
 	bob := a.user("bob", "look *", "manage orders-*")
-	const list = `{"users":[{"username":"ada+x/y","can":["manage *"],"created":"2027-01-15T08:00:00Z"},` +
-		`{"username":"admin","can":["admin"],"created":"2027-01-15T08:00:00Z"},` +
-		`{"username":"bob","can":["look *","manage orders-*"],"created":"2027-01-15T08:00:00Z"}]}`
+	const list = `{"users":[{"username":"ada+x/y","can":["manage *"],"created":"2027-01-15T08:00:00Z","version":"46fce153af8c1187"},` +
+		`{"username":"admin","can":["admin"],"created":"2027-01-15T08:00:00Z","version":"3be97a274c25031b"},` +
+		`{"username":"bob","can":["look *","manage orders-*"],"created":"2027-01-15T08:00:00Z","version":"f4f12c05607cdce3"}]}`
 	a.expect("GET", "/v1/auth/users", "", 200, list)
 
 	for _, path := range []string{"/v1/auth/users/ada+x%2Fy", "/v1/auth/users/ada%2Bx%2Fy"} {

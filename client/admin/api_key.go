@@ -30,6 +30,9 @@ type APIKey struct {
 	// Fingerprint identifies the key without revealing it. UpdateAPIKey leaves it empty.
 	Fingerprint string `json:"fingerprint,omitempty"`
 
+	// Version is for APIKeyUpdate.IfVersion. Only APIKeys sets it.
+	Version string `json:"version,omitzero"`
+
 	// The same key in the form that Amazon SQS clients need. Only for a new key with SQS.
 	AccessKeyID     string `json:"access_key_id,omitempty"`
 	SecretAccessKey string `json:"secret_access_key,omitempty"`
@@ -73,6 +76,10 @@ type APIKeyUpdate struct {
 	Can           []string `json:"can,omitzero"`             // replaces all rights
 	ExpiresInDays *int     `json:"expires_in_days,omitzero"` // from now on; 0: never
 	SQS           *bool    `json:"sqs,omitzero"`             // false revokes the SQS credential forever; true is an error
+
+	// IfVersion is the Version that you have read. If another request has changed the key since, nothing changes,
+	// and the update fails with client.CodeSettingsChanged. Empty means any version.
+	IfVersion string `json:"if_version,omitzero"`
 }
 
 // UpdateAPIKey changes an API key (admins only). The key itself stays the same.

@@ -15,6 +15,9 @@ type Issuer struct {
 
 	// ClientSecretFingerprint identifies the client secret without revealing it. It is empty if there is none.
 	ClientSecretFingerprint string `json:"client_secret_fingerprint,omitempty"`
+
+	// Version is for IssuerSettings.IfVersion. Only Issuers sets it.
+	Version string `json:"version,omitzero"`
 }
 
 // IssuerSettings say which tokens a cluster accepts, and what they allow.
@@ -31,6 +34,11 @@ type IssuerSettings struct {
 	// ClientSecret is the OAuth client secret of the console, and is never returned. nil keeps the stored one if URL and Audience
 	// stay the same. An empty one removes it.
 	ClientSecret *string `json:"client_secret,omitzero"`
+
+	// IfVersion is the Version that you have read. If another request has changed the issuer since, nothing changes,
+	// and the update fails with client.CodeSettingsChanged. With NoVersion, it must not exist yet.
+	// Empty means any version.
+	IfVersion string `json:"if_version,omitzero"`
 }
 
 // IssuerRule gives rights to the tokens that have all of its claims. The rights of all matching rules add up.

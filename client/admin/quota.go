@@ -25,6 +25,9 @@ type Quota struct {
 
 	// Trimming is true if the quota has deleted finished jobs in the last 15 minutes. Only Quotas sets it.
 	Trimming bool `json:"trimming,omitzero"`
+
+	// Version is for QuotaUpdate.IfVersion. Only Quotas sets it.
+	Version string `json:"version,omitzero"`
 }
 
 // QuotaList has quotas in the order of their prefixes.
@@ -35,11 +38,19 @@ type QuotaList struct {
 	Counting bool `json:"counting"`
 }
 
+// NoVersion is the version of a quota or an issuer that does not exist.
+const NoVersion = "none"
+
 // QuotaUpdate has the changes of a quota. nil leaves a value unchanged, and 0 removes a limit.
 type QuotaUpdate struct {
 	MaxBytes   *int64 `json:"max_bytes,omitzero"`   // of all jobs under the prefix
 	MaxObjects *int64 `json:"max_objects,omitzero"` // queues, schedules and open sets
 	Full       *bool  `json:"full,omitzero"`        // true rejects the sends of producers
+
+	// IfVersion is the Version that you have read. If another request has changed the quota since, nothing changes,
+	// and the update fails with client.CodeSettingsChanged. With NoVersion, it must not exist yet.
+	// Empty means any version.
+	IfVersion string `json:"if_version,omitzero"`
 }
 
 // Quotas returns the quotas of the queues that the caller may look at.

@@ -17,6 +17,7 @@ type User struct {
 	Username string    `json:"username"`
 	Can      []string  `json:"can"` // rights, such as "manage orders-*"
 	Created  time.Time `json:"created,omitzero"`
+	Version  string    `json:"version,omitzero"` // for UserUpdate.IfVersion
 }
 
 // Caller is the user, the API key or the subject of a token whose credential a client has.
@@ -123,10 +124,21 @@ func (c *Client) Users(ctx context.Context) iter.Seq2[User, error] {
 
 // SetRights replaces the rights of a user (admins only). The last admin must stay an admin.
 func (c *Client) SetRights(ctx context.Context, username string, can []string) error {
-	in := struct {
-		Can []string `json:"can"`
-	}{can}
+	return c.UpdateUser(ctx, username, UserUpdate{Can: can})
+}
+
+// UserUpdate has the new rights of a user.
+type UserUpdate struct {
+	Can []string `json:"can"` // replaces all rights
+
+	// IfVersion is the Version that you have read. If another request has changed the rights since, nothing changes,
+	// and the update fails with client.CodeSettingsChanged. Empty means any version.
+	IfVersion string `json:"if_version,omitzero"`
+}
+
+// UpdateUser is SetRights for rights that depend on what Users has returned.
+func (c *Client) UpdateUser(ctx context.Context, username string, u UserUpdate) error {
 	return c.sender.Do(ctx, apicall.Request{
-		Method: http.MethodPatch, Path: "/auth/users/" + url.PathEscape(username), In: in, Repeatable: true,
+		Method: http.MethodPatch, Path: "/auth/users/" + url.PathEscape(username), In: u, Repeatable: true,
 	})
 }

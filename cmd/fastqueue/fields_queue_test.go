@@ -103,11 +103,11 @@ func (f fieldTest) queueSettings() {
 	}
 	f.done(f.api.CreateQueue(f.Context(), f.name, settings))
 	f.wantSettings(allSettings(false))
-	f.wantFilled(f.stored(&fsmpb.Query{Op: &fsmpb.Query_GetQueue{GetQueue: &fsmpb.GetQueue{Name: f.name}}}).GetQueue().GetSettings(), "topic", "on_dead", "limiter", "limited_by", "workflow")
+	f.wantFilled(f.stored(&fsmpb.Query{Op: &fsmpb.Query_GetQueue{GetQueue: &fsmpb.GetQueue{Name: f.name}}}).GetQueue().GetSettings(), "topic", "on_dead", "limiter", "limited_by", "workflow", "deploy_record")
 
 	var update client.QueueUpdate
 	for name := range f.fill(&update, allSettings(true)) {
-		if name != "remove_tags" && name != "remove_subscribers" && name != "nonblocking_topics" && name != "lift_pauses" && name != "delete_up_to" && name != "on_dead" && name != "limited_by" {
+		if name != "remove_tags" && name != "remove_subscribers" && name != "nonblocking_topics" && name != "lift_pauses" && name != "delete_up_to" && name != "if_version" && name != "on_dead" && name != "limited_by" {
 			f.Errorf("this test needs a value for %s of client.QueueUpdate", name)
 		}
 	}

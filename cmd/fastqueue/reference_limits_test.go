@@ -58,6 +58,7 @@ var limitRows = map[string]string{
 	"Name of a queue":           "MaxQueueNameBytes",
 	"Name of a tag":             "MaxTagNameBytes MaxTagValueBytes",
 	"Tags":                      "MaxTags MaxTagBytes",
+	"`deploy_record`":           "MaxRecordEntries MaxRecordBytes",
 	"Labels of":                 "MaxLabels MaxLabelNameBytes",
 	"Value of an inherited":     "MaxInheritedBytes",
 	"One of `sqs_attributes`":   "MaxAttributeBytes MaxSQSAttributeBytes",

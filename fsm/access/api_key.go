@@ -15,6 +15,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/fsm/rights"
 	"github.com/fastqueue/fastqueue/fsm/store"
+	"github.com/fastqueue/fastqueue/fsm/versions"
 )
 
 // API keys are for programs. They belong to nobody, so they outlive the admins who create them (but see api_key_owner.go).
@@ -121,6 +122,9 @@ func (a *Accounts) ApplyUpdateAPIKey(c *fsmpb.UpdateAPIKey) *fsmpb.Result {
 	k := a.KeyIDs[c.Id]
 	if k == nil {
 		return errcode.Rejected(errcode.APIKeyNotFound)
+	}
+	if err := versions.Check(c.IfVersion, versions.OfAPIKey(k)); err != nil {
+		return &fsmpb.Result{Error: err}
 	}
 	if k.Owner != "" && len(c.Can) > 0 {
 		return errcode.Rejected(errcode.KeyHasOwner)

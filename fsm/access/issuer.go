@@ -16,6 +16,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/fsm/rights"
 	"github.com/fastqueue/fastqueue/fsm/store"
+	"github.com/fastqueue/fastqueue/fsm/versions"
 )
 
 // A trusted issuer signs tokens for programs and people that have no record here. A node checks such a token, and names the rules that
@@ -77,10 +78,15 @@ func (a *Accounts) ApplyPutIssuer(c *fsmpb.Issuer) *fsmpb.Result {
 	}
 	all, old := slices.Clone(a.Issuers.Issuers), &fsmpb.Issuer{}
 	i, found := a.issuerNamed(c.Name)
+	version := versions.None
 	if found {
-		old = all[i]
+		old, version = all[i], versions.OfIssuer(all[i])
 		all = slices.Delete(all, i, i+1)
 	}
+	if err := versions.Check(c.IfVersion, version); err != nil {
+		return &fsmpb.Result{Error: err}
+	}
+	c.IfVersion = "" // the command becomes the record
 	if len(all) >= limits.MaxIssuers {
 		return errcode.RejectedAtLimit(errcode.TooManyIssuers, len(all), limits.MaxIssuers)
 	}

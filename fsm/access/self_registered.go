@@ -3,6 +3,8 @@ package access
 import (
 	"slices"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/rights"
@@ -59,6 +61,7 @@ func IsAppTag(t *fsmpb.Tag) bool { return t.Name == appTag }
 // The sync of the real App then tries to write the tag, which CheckAppTag rejects.
 func (c *Caller) HideAppTag(q *fsmpb.Queue) {
 	if c.Distrusts(q) {
+		q.Settings = proto.CloneOf(q.Settings) // the version of the queue comes from the stored settings
 		q.Settings.Tags = slices.DeleteFunc(q.Settings.Tags, IsAppTag)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/fsm/rights"
 	"github.com/fastqueue/fastqueue/fsm/store"
+	"github.com/fastqueue/fastqueue/fsm/versions"
 )
 
 func (a *Accounts) cacheUser(u *fsmpb.User) {
@@ -92,6 +93,11 @@ func (a *Accounts) ApplySetRights(c *fsmpb.SetRights) *fsmpb.Result {
 		return errcode.Rejected(errcode.Invalid)
 	case u == nil:
 		return &fsmpb.Result{Error: errcode.Reject(errcode.UserNotFound)}
+	}
+	if err := versions.Check(c.IfVersion, versions.OfUser(u)); err != nil {
+		return &fsmpb.Result{Error: err}
+	}
+	switch {
 	case a.isLastAdmin(u) && !rights.IsAdmin(c.Can):
 		return errcode.Rejected(errcode.LastAdmin)
 	case rights.IsAdmin(u.Can):

@@ -193,7 +193,7 @@ func GivenFields(update protoreflect.Message) (all []string) {
 	fields := update.Descriptor().Fields()
 	for i := 1; i < fields.Len(); i++ {
 		switch f := fields.Get(i); {
-		case !update.Has(f):
+		case !update.Has(f), f.Name() == "if_version":
 		case f.IsList() || f.Message() != nil:
 			all = append(all, string(f.Name()))
 		default:

@@ -18,6 +18,7 @@ const (
 	QueueNotFound      = "queue_not_found"
 	QueueNotEmpty      = "queue_not_empty"
 	QueueInUse         = "queue_in_use"
+	SettingsChanged    = "settings_changed" // the object no longer has the version that the caller has read
 	DeletesMessages    = "confirmation_needed.setting"
 	NeedsForce         = "confirmation_needed.force"
 	QuotaNotFound      = "quota_not_found"
@@ -146,6 +147,7 @@ const (
 	TooManyQueues      = "limit_reached.queues"
 	TooManyTags        = "limit_reached.tags"
 	TagsTooLong        = "limit_reached.tag_bytes"
+	RecordTooLong      = "limit_reached.deploy_record"
 	AttributesTooLong  = "limit_reached.sqs_attribute_bytes"
 	TooManyTasks       = "limit_reached.tasks"
 	TooManySchedules   = "limit_reached.schedules"

@@ -1066,6 +1066,7 @@ type SetRights struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Can           []*Right               `protobuf:"bytes,2,rep,name=can,proto3" json:"can,omitempty"`
+	IfVersion     string                 `protobuf:"bytes,3,opt,name=if_version,json=ifVersion,proto3" json:"if_version,omitempty"` // see package versions. Empty: any
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1112,6 +1113,13 @@ func (x *SetRights) GetCan() []*Right {
 		return x.Can
 	}
 	return nil
+}
+
+func (x *SetRights) GetIfVersion() string {
+	if x != nil {
+		return x.IfVersion
+	}
+	return ""
 }
 
 // ResetPassword sets the password of a user without the old one. The principal must be an admin.
@@ -1267,6 +1275,7 @@ type UpdateAPIKey struct {
 	Can           []*Right               `protobuf:"bytes,2,rep,name=can,proto3" json:"can,omitempty"`                                                   // empty: unchanged
 	ExpiresInDays *uint32                `protobuf:"varint,3,opt,name=expires_in_days,json=expiresInDays,proto3,oneof" json:"expires_in_days,omitempty"` // from now on; 0: never
 	NoSqs         bool                   `protobuf:"varint,4,opt,name=no_sqs,json=noSqs,proto3" json:"no_sqs,omitempty"`                                 // revokes the SQS credential. False: unchanged
+	IfVersion     string                 `protobuf:"bytes,5,opt,name=if_version,json=ifVersion,proto3" json:"if_version,omitempty"`                      // see package versions. Empty: any
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1327,6 +1336,13 @@ func (x *UpdateAPIKey) GetNoSqs() bool {
 		return x.NoSqs
 	}
 	return false
+}
+
+func (x *UpdateAPIKey) GetIfVersion() string {
+	if x != nil {
+		return x.IfVersion
+	}
+	return ""
 }
 
 // DeleteAPIKey revokes an API key. The principal must be an admin or the owner.
@@ -1512,6 +1528,7 @@ type UpdateQueue struct {
 	LimitedBy            *string                `protobuf:"bytes,35,opt,name=limited_by,json=limitedBy,proto3,oneof" json:"limited_by,omitempty"`
 	MaxSchedules         *uint32                `protobuf:"varint,45,opt,name=max_schedules,json=maxSchedules,proto3,oneof" json:"max_schedules,omitempty"`
 	Interruptible        *uint32                `protobuf:"varint,36,opt,name=interruptible,proto3,oneof" json:"interruptible,omitempty"`
+	IfVersion            string                 `protobuf:"bytes,37,opt,name=if_version,json=ifVersion,proto3" json:"if_version,omitempty"` // see package versions. Empty: any
 	unknownFields        protoimpl.UnknownFields
 	sizeCache            protoimpl.SizeCache
 }
@@ -1810,6 +1827,13 @@ func (x *UpdateQueue) GetInterruptible() uint32 {
 		return *x.Interruptible
 	}
 	return 0
+}
+
+func (x *UpdateQueue) GetIfVersion() string {
+	if x != nil {
+		return x.IfVersion
+	}
+	return ""
 }
 
 type TopicList struct {
@@ -2576,6 +2600,7 @@ type UpdateSchedule struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Schedule      *Schedule              `protobuf:"bytes,1,opt,name=schedule,proto3" json:"schedule,omitempty"`
 	ExtendedCron  bool                   `protobuf:"varint,2,opt,name=extended_cron,json=extendedCron,proto3" json:"extended_cron,omitempty"` // as in CreateSchedule
+	IfVersion     string                 `protobuf:"bytes,3,opt,name=if_version,json=ifVersion,proto3" json:"if_version,omitempty"`           // see package versions. Empty: any
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2622,6 +2647,13 @@ func (x *UpdateSchedule) GetExtendedCron() bool {
 		return x.ExtendedCron
 	}
 	return false
+}
+
+func (x *UpdateSchedule) GetIfVersion() string {
+	if x != nil {
+		return x.IfVersion
+	}
+	return ""
 }
 
 type DeleteSchedule struct {
@@ -6203,10 +6235,11 @@ type Schedule struct {
 	CreatedBy string                 `protobuf:"bytes,11,opt,name=created_by,json=createdBy,proto3" json:"created_by,omitempty"`
 	Version   uint64                 `protobuf:"varint,12,opt,name=version,proto3" json:"version,omitempty"` // number of updates
 	// The last message was not sent, because the message with this number had taken its key. 0: it was no duplicate.
-	DuplicateOf    uint64 `protobuf:"varint,13,opt,name=duplicate_of,json=duplicateOf,proto3" json:"duplicate_of,omitempty"`
-	SelfRegistered bool   `protobuf:"varint,14,opt,name=self_registered,json=selfRegistered,proto3" json:"self_registered,omitempty"` // copied from its queue, which it can outlive
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	DuplicateOf     uint64 `protobuf:"varint,13,opt,name=duplicate_of,json=duplicateOf,proto3" json:"duplicate_of,omitempty"`
+	SelfRegistered  bool   `protobuf:"varint,14,opt,name=self_registered,json=selfRegistered,proto3" json:"self_registered,omitempty"`   // copied from its queue, which it can outlive
+	SettingsVersion string `protobuf:"bytes,15,opt,name=settings_version,json=settingsVersion,proto3" json:"settings_version,omitempty"` // see package versions. Only ListSchedules sets it
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Schedule) Reset() {
@@ -6335,6 +6368,13 @@ func (x *Schedule) GetSelfRegistered() bool {
 		return x.SelfRegistered
 	}
 	return false
+}
+
+func (x *Schedule) GetSettingsVersion() string {
+	if x != nil {
+		return x.SettingsVersion
+	}
+	return ""
 }
 
 type AuditList struct {
@@ -6974,6 +7014,7 @@ type QueueInfo struct {
 	Schedules       uint64                 `protobuf:"varint,45,opt,name=schedules,proto3" json:"schedules,omitempty"`                                      // the number of its customer schedules
 	FirstScheduleMs int64                  `protobuf:"varint,46,opt,name=first_schedule_ms,json=firstScheduleMs,proto3" json:"first_schedule_ms,omitempty"` // when the first of them is due; 0: never
 	Keyless         bool                   `protobuf:"varint,40,opt,name=keyless,proto3" json:"keyless,omitempty"`                                          // see isKeyless in fsm/key.go. Only GetQueue sets it
+	SettingsVersion string                 `protobuf:"bytes,35,opt,name=settings_version,json=settingsVersion,proto3" json:"settings_version,omitempty"`    // see package versions. Set together with oldest_ms
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -7265,6 +7306,13 @@ func (x *QueueInfo) GetKeyless() bool {
 		return x.Keyless
 	}
 	return false
+}
+
+func (x *QueueInfo) GetSettingsVersion() string {
+	if x != nil {
+		return x.SettingsVersion
+	}
+	return ""
 }
 
 // LimiterInfo is the state of a limiter, as the limiter itself or one of its members shows it.
@@ -8202,17 +8250,18 @@ func (x *Member) GetStandby() bool {
 }
 
 type User struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
-	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	PasswordHash  string                 `protobuf:"bytes,3,opt,name=password_hash,json=passwordHash,proto3" json:"password_hash,omitempty"`
-	Version       uint64                 `protobuf:"varint,4,opt,name=version,proto3" json:"version,omitempty"` // increases when tokens are revoked
-	Can           []*Right               `protobuf:"bytes,5,rep,name=can,proto3" json:"can,omitempty"`
-	Logins        []*TokenFamily         `protobuf:"bytes,6,rep,name=logins,proto3" json:"logins,omitempty"`                         // from oldest to newest. Some may have expired
-	CreatedMs     int64                  `protobuf:"varint,7,opt,name=created_ms,json=createdMs,proto3" json:"created_ms,omitempty"` // 0: unknown
-	ApiKeys       uint32                 `protobuf:"varint,8,opt,name=api_keys,json=apiKeys,proto3" json:"api_keys,omitempty"`       // that the user has created. Only in the response to ListUsers
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Id              uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
+	Name            string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	PasswordHash    string                 `protobuf:"bytes,3,opt,name=password_hash,json=passwordHash,proto3" json:"password_hash,omitempty"`
+	Version         uint64                 `protobuf:"varint,4,opt,name=version,proto3" json:"version,omitempty"` // increases when tokens are revoked
+	Can             []*Right               `protobuf:"bytes,5,rep,name=can,proto3" json:"can,omitempty"`
+	Logins          []*TokenFamily         `protobuf:"bytes,6,rep,name=logins,proto3" json:"logins,omitempty"`                                          // from oldest to newest. Some may have expired
+	CreatedMs       int64                  `protobuf:"varint,7,opt,name=created_ms,json=createdMs,proto3" json:"created_ms,omitempty"`                  // 0: unknown
+	ApiKeys         uint32                 `protobuf:"varint,8,opt,name=api_keys,json=apiKeys,proto3" json:"api_keys,omitempty"`                        // that the user has created. Only in the response to ListUsers
+	SettingsVersion string                 `protobuf:"bytes,9,opt,name=settings_version,json=settingsVersion,proto3" json:"settings_version,omitempty"` // see package versions. Only ListUsers sets it
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *User) Reset() {
@@ -8301,6 +8350,13 @@ func (x *User) GetApiKeys() uint32 {
 	return 0
 }
 
+func (x *User) GetSettingsVersion() string {
+	if x != nil {
+		return x.SettingsVersion
+	}
+	return ""
+}
+
 // APIKey lets a program use the API. Only its hash is stored.
 type APIKey struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
@@ -8317,10 +8373,11 @@ type APIKey struct {
 	// empty. Empty: the key belongs to nobody. See fsm/access/api_key_owner.go.
 	Owner string `protobuf:"bytes,10,opt,name=owner,proto3" json:"owner,omitempty"`
 	// The key has no SQS credential. That follows from the hash, which every backup contains, so a key never gets one later.
-	NoSqs         bool   `protobuf:"varint,11,opt,name=no_sqs,json=noSqs,proto3" json:"no_sqs,omitempty"`
-	Fingerprint   string `protobuf:"bytes,12,opt,name=fingerprint,proto3" json:"fingerprint,omitempty"` // only in the result of ListAPIKeys, and never stored
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	NoSqs           bool   `protobuf:"varint,11,opt,name=no_sqs,json=noSqs,proto3" json:"no_sqs,omitempty"`
+	Fingerprint     string `protobuf:"bytes,12,opt,name=fingerprint,proto3" json:"fingerprint,omitempty"`                                // only in the result of ListAPIKeys, and never stored
+	SettingsVersion string `protobuf:"bytes,13,opt,name=settings_version,json=settingsVersion,proto3" json:"settings_version,omitempty"` // see package versions. Only ListAPIKeys sets it
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *APIKey) Reset() {
@@ -8437,22 +8494,31 @@ func (x *APIKey) GetFingerprint() string {
 	return ""
 }
 
+func (x *APIKey) GetSettingsVersion() string {
+	if x != nil {
+		return x.SettingsVersion
+	}
+	return ""
+}
+
 // Issuer signs tokens that the cluster accepts. As a command, it creates or replaces the issuer with its name.
 type Issuer struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"` // stays while url, audience and kubernetes do
-	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	Url           string                 `protobuf:"bytes,3,opt,name=url,proto3" json:"url,omitempty"`
-	Audience      string                 `protobuf:"bytes,4,opt,name=audience,proto3" json:"audience,omitempty"`
-	Rules         []*IssuerRule          `protobuf:"bytes,5,rep,name=rules,proto3" json:"rules,omitempty"`
-	NameClaim     string                 `protobuf:"bytes,6,opt,name=name_claim,json=nameClaim,proto3" json:"name_claim,omitempty"`
-	Kubernetes    bool                   `protobuf:"varint,7,opt,name=kubernetes,proto3" json:"kubernetes,omitempty"` // its keys come from the API server of each node
-	Ca            string                 `protobuf:"bytes,8,opt,name=ca,proto3" json:"ca,omitempty"`                  // PEM
-	Login         bool                   `protobuf:"varint,9,opt,name=login,proto3" json:"login,omitempty"`           // the console offers it
-	Scopes        []string               `protobuf:"bytes,10,rep,name=scopes,proto3" json:"scopes,omitempty"`
-	ClientSecret  *string                `protobuf:"bytes,11,opt,name=client_secret,json=clientSecret,proto3,oneof" json:"client_secret,omitempty"` // absent in a command: the stored one stays with the ID
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Id              uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"` // stays while url, audience and kubernetes do
+	Name            string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Url             string                 `protobuf:"bytes,3,opt,name=url,proto3" json:"url,omitempty"`
+	Audience        string                 `protobuf:"bytes,4,opt,name=audience,proto3" json:"audience,omitempty"`
+	Rules           []*IssuerRule          `protobuf:"bytes,5,rep,name=rules,proto3" json:"rules,omitempty"`
+	NameClaim       string                 `protobuf:"bytes,6,opt,name=name_claim,json=nameClaim,proto3" json:"name_claim,omitempty"`
+	Kubernetes      bool                   `protobuf:"varint,7,opt,name=kubernetes,proto3" json:"kubernetes,omitempty"` // its keys come from the API server of each node
+	Ca              string                 `protobuf:"bytes,8,opt,name=ca,proto3" json:"ca,omitempty"`                  // PEM
+	Login           bool                   `protobuf:"varint,9,opt,name=login,proto3" json:"login,omitempty"`           // the console offers it
+	Scopes          []string               `protobuf:"bytes,10,rep,name=scopes,proto3" json:"scopes,omitempty"`
+	ClientSecret    *string                `protobuf:"bytes,11,opt,name=client_secret,json=clientSecret,proto3,oneof" json:"client_secret,omitempty"`    // absent in a command: the stored one stays with the ID
+	IfVersion       string                 `protobuf:"bytes,12,opt,name=if_version,json=ifVersion,proto3" json:"if_version,omitempty"`                   // only in a command. See package versions. Empty: any
+	SettingsVersion string                 `protobuf:"bytes,13,opt,name=settings_version,json=settingsVersion,proto3" json:"settings_version,omitempty"` // see package versions. Only ListIssuers sets it
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Issuer) Reset() {
@@ -8558,6 +8624,20 @@ func (x *Issuer) GetScopes() []string {
 func (x *Issuer) GetClientSecret() string {
 	if x != nil && x.ClientSecret != nil {
 		return *x.ClientSecret
+	}
+	return ""
+}
+
+func (x *Issuer) GetIfVersion() string {
+	if x != nil {
+		return x.IfVersion
+	}
+	return ""
+}
+
+func (x *Issuer) GetSettingsVersion() string {
+	if x != nil {
+		return x.SettingsVersion
 	}
 	return ""
 }
@@ -9151,6 +9231,7 @@ type PutQuota struct {
 	MaxBytes      *int64                 `protobuf:"varint,2,opt,name=max_bytes,json=maxBytes,proto3,oneof" json:"max_bytes,omitempty"`
 	MaxObjects    *int64                 `protobuf:"varint,3,opt,name=max_objects,json=maxObjects,proto3,oneof" json:"max_objects,omitempty"`
 	Full          *bool                  `protobuf:"varint,4,opt,name=full,proto3,oneof" json:"full,omitempty"`
+	IfVersion     string                 `protobuf:"bytes,5,opt,name=if_version,json=ifVersion,proto3" json:"if_version,omitempty"` // see package versions. Empty: any
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -9211,6 +9292,13 @@ func (x *PutQuota) GetFull() bool {
 		return *x.Full
 	}
 	return false
+}
+
+func (x *PutQuota) GetIfVersion() string {
+	if x != nil {
+		return x.IfVersion
+	}
+	return ""
 }
 
 type DeleteQuota struct {
@@ -9295,17 +9383,18 @@ func (*ListQuotas) Descriptor() ([]byte, []int) {
 }
 
 type QuotaInfo struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Prefix        string                 `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"`
-	MaxBytes      int64                  `protobuf:"varint,2,opt,name=max_bytes,json=maxBytes,proto3" json:"max_bytes,omitempty"`
-	MaxObjects    int64                  `protobuf:"varint,3,opt,name=max_objects,json=maxObjects,proto3" json:"max_objects,omitempty"`
-	Full          bool                   `protobuf:"varint,4,opt,name=full,proto3" json:"full,omitempty"`
-	OpenBytes     int64                  `protobuf:"varint,5,opt,name=open_bytes,json=openBytes,proto3" json:"open_bytes,omitempty"`
-	FinishedBytes int64                  `protobuf:"varint,6,opt,name=finished_bytes,json=finishedBytes,proto3" json:"finished_bytes,omitempty"`
-	Objects       int64                  `protobuf:"varint,7,opt,name=objects,proto3" json:"objects,omitempty"`
-	Trimming      bool                   `protobuf:"varint,8,opt,name=trimming,proto3" json:"trimming,omitempty"` // it has recently deleted finished jobs. Only queries set it
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Prefix          string                 `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"`
+	MaxBytes        int64                  `protobuf:"varint,2,opt,name=max_bytes,json=maxBytes,proto3" json:"max_bytes,omitempty"`
+	MaxObjects      int64                  `protobuf:"varint,3,opt,name=max_objects,json=maxObjects,proto3" json:"max_objects,omitempty"`
+	Full            bool                   `protobuf:"varint,4,opt,name=full,proto3" json:"full,omitempty"`
+	OpenBytes       int64                  `protobuf:"varint,5,opt,name=open_bytes,json=openBytes,proto3" json:"open_bytes,omitempty"`
+	FinishedBytes   int64                  `protobuf:"varint,6,opt,name=finished_bytes,json=finishedBytes,proto3" json:"finished_bytes,omitempty"`
+	Objects         int64                  `protobuf:"varint,7,opt,name=objects,proto3" json:"objects,omitempty"`
+	Trimming        bool                   `protobuf:"varint,8,opt,name=trimming,proto3" json:"trimming,omitempty"`                                     // it has recently deleted finished jobs. Only queries set it
+	SettingsVersion string                 `protobuf:"bytes,9,opt,name=settings_version,json=settingsVersion,proto3" json:"settings_version,omitempty"` // see package versions. Only ListQuotas sets it
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *QuotaInfo) Reset() {
@@ -9394,6 +9483,13 @@ func (x *QuotaInfo) GetTrimming() bool {
 	return false
 }
 
+func (x *QuotaInfo) GetSettingsVersion() string {
+	if x != nil {
+		return x.SettingsVersion
+	}
+	return ""
+}
+
 type QuotaList struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Quotas        []*QuotaInfo           `protobuf:"bytes,1,rep,name=quotas,proto3" json:"quotas,omitempty"`      // by prefix
@@ -9450,7 +9546,7 @@ var File_fsm_fsmpb_admin_proto protoreflect.FileDescriptor
 
 const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\n" +
-	"\x15fsm/fsmpb/admin.proto\x12\x13fastqueue.fsm.admin\x1a\x17fsm/fsmpb/message.proto\x1a\x14fsm/fsmpb/step.proto\x1a\x13fsm/fsmpb/set.proto\"U\n" +
+	"\x15fsm/fsmpb/admin.proto\x12\x13fastqueue.fsm.admin\x1a\x15fsm/fsmpb/level.proto\x1a\x17fsm/fsmpb/message.proto\x1a\x14fsm/fsmpb/step.proto\x1a\x13fsm/fsmpb/set.proto\"U\n" +
 	"\x0fRegisterSession\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\rR\x05index\x12\x14\n" +
@@ -9518,10 +9614,12 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x04name\x18\x02 \x01(\tR\x04name\"4\n" +
 	"\x06Logout\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\x04R\x04user\x12\x16\n" +
-	"\x06family\x18\x02 \x01(\x04R\x06family\"G\n" +
+	"\x06family\x18\x02 \x01(\x04R\x06family\"l\n" +
 	"\tSetRights\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12&\n" +
-	"\x03can\x18\x02 \x03(\v2\x14.fastqueue.fsm.RightR\x03can\"^\n" +
+	"\x03can\x18\x02 \x03(\v2\x14.fastqueue.fsm.RightR\x03can\x12#\n" +
+	"\n" +
+	"if_version\x18\x03 \x01(\tB\x04\x88\xb5\x18\bR\tifVersion\"^\n" +
 	"\rResetPassword\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12#\n" +
 	"\rpassword_hash\x18\x02 \x01(\tR\fpasswordHash\x12\x14\n" +
@@ -9532,12 +9630,14 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x04hint\x18\x03 \x01(\tR\x04hint\x12&\n" +
 	"\x0fexpires_in_days\x18\x04 \x01(\rR\rexpiresInDays\x12&\n" +
 	"\x03can\x18\x05 \x03(\v2\x14.fastqueue.fsm.RightR\x03can\x12\x15\n" +
-	"\x06no_sqs\x18\x06 \x01(\bR\x05noSqs\"\x9e\x01\n" +
+	"\x06no_sqs\x18\x06 \x01(\bR\x05noSqs\"\xc3\x01\n" +
 	"\fUpdateAPIKey\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12&\n" +
 	"\x03can\x18\x02 \x03(\v2\x14.fastqueue.fsm.RightR\x03can\x12+\n" +
 	"\x0fexpires_in_days\x18\x03 \x01(\rH\x00R\rexpiresInDays\x88\x01\x01\x12\x15\n" +
-	"\x06no_sqs\x18\x04 \x01(\bR\x05noSqsB\x12\n" +
+	"\x06no_sqs\x18\x04 \x01(\bR\x05noSqs\x12#\n" +
+	"\n" +
+	"if_version\x18\x05 \x01(\tB\x04\x88\xb5\x18\bR\tifVersionB\x12\n" +
 	"\x10_expires_in_days\"\x1e\n" +
 	"\fDeleteAPIKey\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\"\x1e\n" +
@@ -9545,7 +9645,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\"[\n" +
 	"\vCreateQueue\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x128\n" +
-	"\bsettings\x18\x02 \x01(\v2\x1c.fastqueue.fsm.QueueSettingsR\bsettings\"\x8e\x11\n" +
+	"\bsettings\x18\x02 \x01(\v2\x1c.fastqueue.fsm.QueueSettingsR\bsettings\"\xb3\x11\n" +
 	"\vUpdateQueue\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\"\n" +
 	"\n" +
@@ -9592,7 +9692,9 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\n" +
 	"limited_by\x18# \x01(\tH\x1aR\tlimitedBy\x88\x01\x01\x12(\n" +
 	"\rmax_schedules\x18- \x01(\rH\x1bR\fmaxSchedules\x88\x01\x01\x12)\n" +
-	"\rinterruptible\x18$ \x01(\rH\x1cR\rinterruptible\x88\x01\x01B\r\n" +
+	"\rinterruptible\x18$ \x01(\rH\x1cR\rinterruptible\x88\x01\x01\x12#\n" +
+	"\n" +
+	"if_version\x18% \x01(\tB\x04\x88\xb5\x18\bR\tifVersionB\r\n" +
 	"\v_max_lengthB\x17\n" +
 	"\x15_visibility_timeout_sB\x0f\n" +
 	"\r_max_attemptsB\x10\n" +
@@ -9685,10 +9787,12 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\"p\n" +
 	"\x0eCreateSchedule\x129\n" +
 	"\bschedule\x18\x01 \x01(\v2\x1d.fastqueue.fsm.admin.ScheduleR\bschedule\x12#\n" +
-	"\rextended_cron\x18\x02 \x01(\bR\fextendedCron\"p\n" +
+	"\rextended_cron\x18\x02 \x01(\bR\fextendedCron\"\x95\x01\n" +
 	"\x0eUpdateSchedule\x129\n" +
 	"\bschedule\x18\x01 \x01(\v2\x1d.fastqueue.fsm.admin.ScheduleR\bschedule\x12#\n" +
-	"\rextended_cron\x18\x02 \x01(\bR\fextendedCron\"$\n" +
+	"\rextended_cron\x18\x02 \x01(\bR\fextendedCron\x12#\n" +
+	"\n" +
+	"if_version\x18\x03 \x01(\tB\x04\x88\xb5\x18\bR\tifVersion\"$\n" +
 	"\x0eDeleteSchedule\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"t\n" +
 	"\fFireSchedule\x12\x12\n" +
@@ -9955,7 +10059,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\fScheduleList\x12;\n" +
 	"\tschedules\x18\x01 \x03(\v2\x1d.fastqueue.fsm.admin.ScheduleR\tschedules\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\x12\x12\n" +
-	"\x04next\x18\x03 \x01(\tR\x04next\"\x9e\x03\n" +
+	"\x04next\x18\x03 \x01(\tR\x04next\"\xcf\x03\n" +
 	"\bSchedule\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04cron\x18\x02 \x01(\tR\x04cron\x12\x1b\n" +
@@ -9973,7 +10077,8 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"created_by\x18\v \x01(\tR\tcreatedBy\x12\x18\n" +
 	"\aversion\x18\f \x01(\x04R\aversion\x12!\n" +
 	"\fduplicate_of\x18\r \x01(\x04R\vduplicateOf\x12'\n" +
-	"\x0fself_registered\x18\x0e \x01(\bR\x0eselfRegistered\"[\n" +
+	"\x0fself_registered\x18\x0e \x01(\bR\x0eselfRegistered\x12/\n" +
+	"\x10settings_version\x18\x0f \x01(\tB\x04\x88\xb5\x18\bR\x0fsettingsVersion\"[\n" +
 	"\tAuditList\x12:\n" +
 	"\arecords\x18\x01 \x03(\v2 .fastqueue.fsm.admin.AuditRecordR\arecords\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\"\x8d\x02\n" +
@@ -10036,8 +10141,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\fsigning_keys\x18\x01 \x03(\v2\x1f.fastqueue.fsm.admin.SigningKeyR\vsigningKeys\x12\x1f\n" +
 	"\vreceipt_key\x18\x02 \x01(\fR\n" +
 	"receiptKey\x129\n" +
-	"\tjoin_keys\x18\x03 \x03(\v2\x1c.fastqueue.fsm.admin.JoinKeyR\bjoinKeys\"\xe8\n" +
-	"\n" +
+	"\tjoin_keys\x18\x03 \x03(\v2\x1c.fastqueue.fsm.admin.JoinKeyR\bjoinKeys\"\x99\v\n" +
 	"\tQueueInfo\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x128\n" +
 	"\bsettings\x18\x02 \x01(\v2\x1c.fastqueue.fsm.QueueSettingsR\bsettings\x12\x14\n" +
@@ -10082,7 +10186,8 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\tuntrusted\x18\" \x01(\bR\tuntrusted\x12\x1c\n" +
 	"\tschedules\x18- \x01(\x04R\tschedules\x12*\n" +
 	"\x11first_schedule_ms\x18. \x01(\x03R\x0ffirstScheduleMs\x12\x18\n" +
-	"\akeyless\x18( \x01(\bR\akeylessB\r\n" +
+	"\akeyless\x18( \x01(\bR\akeyless\x12/\n" +
+	"\x10settings_version\x18# \x01(\tB\x04\x88\xb5\x18\bR\x0fsettingsVersionB\r\n" +
 	"\v_long_polls\"\xe5\x01\n" +
 	"\vLimiterInfo\x12\x16\n" +
 	"\x06leased\x18\x01 \x01(\x04R\x06leased\x12\x14\n" +
@@ -10168,7 +10273,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\aversion\x18\x05 \x01(\tR\aversion\x12\x1b\n" +
 	"\tmin_level\x18\x06 \x01(\rR\bminLevel\x12\x1b\n" +
 	"\tmax_level\x18\a \x01(\rR\bmaxLevel\x12\x18\n" +
-	"\astandby\x18\b \x01(\bR\astandby\"\x85\x02\n" +
+	"\astandby\x18\b \x01(\bR\astandby\"\xb6\x02\n" +
 	"\x04User\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12#\n" +
@@ -10178,7 +10283,8 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x06logins\x18\x06 \x03(\v2 .fastqueue.fsm.admin.TokenFamilyR\x06logins\x12\x1d\n" +
 	"\n" +
 	"created_ms\x18\a \x01(\x03R\tcreatedMs\x12\x19\n" +
-	"\bapi_keys\x18\b \x01(\rR\aapiKeys\"\xca\x02\n" +
+	"\bapi_keys\x18\b \x01(\rR\aapiKeys\x12/\n" +
+	"\x10settings_version\x18\t \x01(\tB\x04\x88\xb5\x18\bR\x0fsettingsVersion\"\xfb\x02\n" +
 	"\x06APIKey\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x1d\n" +
 	"\n" +
@@ -10196,7 +10302,8 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x05owner\x18\n" +
 	" \x01(\tR\x05owner\x12\x15\n" +
 	"\x06no_sqs\x18\v \x01(\bR\x05noSqs\x12 \n" +
-	"\vfingerprint\x18\f \x01(\tR\vfingerprint\"\xca\x02\n" +
+	"\vfingerprint\x18\f \x01(\tR\vfingerprint\x12/\n" +
+	"\x10settings_version\x18\r \x01(\tB\x04\x88\xb5\x18\bR\x0fsettingsVersion\"\xa0\x03\n" +
 	"\x06Issuer\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x10\n" +
@@ -10212,7 +10319,10 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x05login\x18\t \x01(\bR\x05login\x12\x16\n" +
 	"\x06scopes\x18\n" +
 	" \x03(\tR\x06scopes\x12(\n" +
-	"\rclient_secret\x18\v \x01(\tH\x00R\fclientSecret\x88\x01\x01B\x10\n" +
+	"\rclient_secret\x18\v \x01(\tH\x00R\fclientSecret\x88\x01\x01\x12#\n" +
+	"\n" +
+	"if_version\x18\f \x01(\tB\x04\x88\xb5\x18\bR\tifVersion\x12/\n" +
+	"\x10settings_version\x18\r \x01(\tB\x04\x88\xb5\x18\bR\x0fsettingsVersionB\x10\n" +
 	"\x0e_client_secret\"p\n" +
 	"\n" +
 	"IssuerRule\x12\x0e\n" +
@@ -10268,13 +10378,15 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"maxObjects\x12\x12\n" +
 	"\x04full\x18\x05 \x01(\bR\x04full\x12\x15\n" +
 	"\x06due_ms\x18\x06 \x01(\x03R\x05dueMs\x12\x18\n" +
-	"\aceiling\x18\a \x01(\x03R\aceiling\"\xaa\x01\n" +
+	"\aceiling\x18\a \x01(\x03R\aceiling\"\xcf\x01\n" +
 	"\bPutQuota\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12 \n" +
 	"\tmax_bytes\x18\x02 \x01(\x03H\x00R\bmaxBytes\x88\x01\x01\x12$\n" +
 	"\vmax_objects\x18\x03 \x01(\x03H\x01R\n" +
 	"maxObjects\x88\x01\x01\x12\x17\n" +
-	"\x04full\x18\x04 \x01(\bH\x02R\x04full\x88\x01\x01B\f\n" +
+	"\x04full\x18\x04 \x01(\bH\x02R\x04full\x88\x01\x01\x12#\n" +
+	"\n" +
+	"if_version\x18\x05 \x01(\tB\x04\x88\xb5\x18\bR\tifVersionB\f\n" +
 	"\n" +
 	"_max_bytesB\x0e\n" +
 	"\f_max_objectsB\a\n" +
@@ -10282,7 +10394,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\vDeleteQuota\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\"\f\n" +
 	"\n" +
-	"ListQuotas\"\xf1\x01\n" +
+	"ListQuotas\"\xa2\x02\n" +
 	"\tQuotaInfo\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x1b\n" +
 	"\tmax_bytes\x18\x02 \x01(\x03R\bmaxBytes\x12\x1f\n" +
@@ -10293,7 +10405,8 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"open_bytes\x18\x05 \x01(\x03R\topenBytes\x12%\n" +
 	"\x0efinished_bytes\x18\x06 \x01(\x03R\rfinishedBytes\x12\x18\n" +
 	"\aobjects\x18\a \x01(\x03R\aobjects\x12\x1a\n" +
-	"\btrimming\x18\b \x01(\bR\btrimming\"_\n" +
+	"\btrimming\x18\b \x01(\bR\btrimming\x12/\n" +
+	"\x10settings_version\x18\t \x01(\tB\x04\x88\xb5\x18\bR\x0fsettingsVersion\"_\n" +
 	"\tQuotaList\x126\n" +
 	"\x06quotas\x18\x01 \x03(\v2\x1e.fastqueue.fsm.admin.QuotaInfoR\x06quotas\x12\x1a\n" +
 	"\bcounting\x18\x02 \x01(\bR\bcounting*>\n" +
@@ -10623,6 +10736,7 @@ func file_fsm_fsmpb_admin_proto_init() {
 	if File_fsm_fsmpb_admin_proto != nil {
 		return
 	}
+	file_fsm_fsmpb_level_proto_init()
 	file_fsm_fsmpb_message_proto_init()
 	file_fsm_fsmpb_step_proto_init()
 	file_fsm_fsmpb_set_proto_init()

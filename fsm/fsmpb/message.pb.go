@@ -3542,6 +3542,7 @@ type QueueSettings struct {
 	LimitedBy            string                 `protobuf:"bytes,34,opt,name=limited_by,json=limitedBy,proto3" json:"limited_by,omitempty"`                                         // the name of an existing limiter. Empty: none
 	MaxSchedules         uint32                 `protobuf:"varint,45,opt,name=max_schedules,json=maxSchedules,proto3" json:"max_schedules,omitempty"`                               // see fsm/internal/schedule/customer.go
 	Interruptible        uint32                 `protobuf:"varint,35,opt,name=interruptible,proto3" json:"interruptible,omitempty"`                                                 // 1: see fsm/interruption.go
+	DeployRecord         []*Tag                 `protobuf:"bytes,36,rep,name=deploy_record,json=deployRecord,proto3" json:"deploy_record,omitempty"`                                // sorted by name. See fsm/setting/deploy_record.go
 	unknownFields        protoimpl.UnknownFields
 	sizeCache            protoimpl.SizeCache
 }
@@ -3833,6 +3834,13 @@ func (x *QueueSettings) GetInterruptible() uint32 {
 		return x.Interruptible
 	}
 	return 0
+}
+
+func (x *QueueSettings) GetDeployRecord() []*Tag {
+	if x != nil {
+		return x.DeployRecord
+	}
+	return nil
 }
 
 type Tag struct {
@@ -6039,7 +6047,7 @@ var File_fsm_fsmpb_message_proto protoreflect.FileDescriptor
 
 const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\n" +
-	"\x17fsm/fsmpb/message.proto\x12\rfastqueue.fsm\x1a\x14fsm/fsmpb/step.proto\"\xd1\x01\n" +
+	"\x17fsm/fsmpb/message.proto\x12\rfastqueue.fsm\x1a\x15fsm/fsmpb/level.proto\x1a\x14fsm/fsmpb/step.proto\"\xd1\x01\n" +
 	"\tPrincipal\x12\x12\n" +
 	"\x04name\x18\x03 \x01(\tR\x04name\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\x04R\x04user\x12\x18\n" +
@@ -6348,8 +6356,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\fR\x04name\x12!\n" +
 	"\frequest_hash\x18\x03 \x01(\fR\vrequestHash\x12\x16\n" +
-	"\x06result\x18\x04 \x01(\fR\x06result\"\xde\n" +
-	"\n" +
+	"\x06result\x18\x04 \x01(\fR\x06result\"\x9d\v\n" +
 	"\rQueueSettings\x12\x1d\n" +
 	"\n" +
 	"max_length\x18\x01 \x01(\x04R\tmaxLength\x120\n" +
@@ -6392,7 +6399,8 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\n" +
 	"limited_by\x18\" \x01(\tR\tlimitedBy\x12#\n" +
 	"\rmax_schedules\x18- \x01(\rR\fmaxSchedules\x12$\n" +
-	"\rinterruptible\x18# \x01(\rR\rinterruptible\"/\n" +
+	"\rinterruptible\x18# \x01(\rR\rinterruptible\x12=\n" +
+	"\rdeploy_record\x18$ \x03(\v2\x12.fastqueue.fsm.TagB\x04\x88\xb5\x18\bR\fdeployRecord\"/\n" +
 	"\x03Tag\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value\"\xae\x10\n" +
@@ -6791,40 +6799,41 @@ var file_fsm_fsmpb_message_proto_depIdxs = []int32{
 	41, // 56: fastqueue.fsm.StoredResults.results:type_name -> fastqueue.fsm.StoredResult
 	43, // 57: fastqueue.fsm.QueueSettings.tags:type_name -> fastqueue.fsm.Tag
 	43, // 58: fastqueue.fsm.QueueSettings.sqs_attributes:type_name -> fastqueue.fsm.Tag
-	42, // 59: fastqueue.fsm.Queue.settings:type_name -> fastqueue.fsm.QueueSettings
-	57, // 60: fastqueue.fsm.Queue.plain:type_name -> fastqueue.fsm.Group
-	56, // 61: fastqueue.fsm.Queue.recent:type_name -> fastqueue.fsm.Burst
-	55, // 62: fastqueue.fsm.Queue.finished:type_name -> fastqueue.fsm.FinishedJobs
-	56, // 63: fastqueue.fsm.Queue.in_period:type_name -> fastqueue.fsm.Burst
-	53, // 64: fastqueue.fsm.Queue.group_rates:type_name -> fastqueue.fsm.GroupRates
-	52, // 65: fastqueue.fsm.Queue.key_index:type_name -> fastqueue.fsm.KeyIndex
-	70, // 66: fastqueue.fsm.Queue.steps:type_name -> fastqueue.fsm.QueueSteps
-	51, // 67: fastqueue.fsm.Queue.topics:type_name -> fastqueue.fsm.QueueTopics
-	50, // 68: fastqueue.fsm.Queue.notices:type_name -> fastqueue.fsm.Notices
-	25, // 69: fastqueue.fsm.Queue.pause:type_name -> fastqueue.fsm.JobPause
-	48, // 70: fastqueue.fsm.Queue.limiter:type_name -> fastqueue.fsm.Limiter
-	47, // 71: fastqueue.fsm.Queue.full_target_watch:type_name -> fastqueue.fsm.FullTargetWatch
-	25, // 72: fastqueue.fsm.Queue.plain_pause:type_name -> fastqueue.fsm.JobPause
-	45, // 73: fastqueue.fsm.Queue.schedules:type_name -> fastqueue.fsm.CustomerSchedules
-	46, // 74: fastqueue.fsm.Queue.unindexed:type_name -> fastqueue.fsm.Unindexed
-	3,  // 75: fastqueue.fsm.Queue.key_use:type_name -> fastqueue.fsm.KeyUse
-	49, // 76: fastqueue.fsm.Limiter.line:type_name -> fastqueue.fsm.Ticket
-	56, // 77: fastqueue.fsm.GroupRate.recent:type_name -> fastqueue.fsm.Burst
-	25, // 78: fastqueue.fsm.GroupRate.pause:type_name -> fastqueue.fsm.JobPause
-	49, // 79: fastqueue.fsm.GroupRate.line:type_name -> fastqueue.fsm.Ticket
-	30, // 80: fastqueue.fsm.GroupRate.holders:type_name -> fastqueue.fsm.Receipt
-	71, // 81: fastqueue.fsm.Message.parent:type_name -> fastqueue.fsm.Parent
-	1,  // 82: fastqueue.fsm.Message.if_exists:type_name -> fastqueue.fsm.IfExists
-	59, // 83: fastqueue.fsm.Message.holds:type_name -> fastqueue.fsm.QueueGroup
-	61, // 84: fastqueue.fsm.Failures.failures:type_name -> fastqueue.fsm.Failure
-	65, // 85: fastqueue.fsm.Content.attributes:type_name -> fastqueue.fsm.Attribute
-	63, // 86: fastqueue.fsm.Content.compensates:type_name -> fastqueue.fsm.Compensated
-	64, // 87: fastqueue.fsm.Compensated.values:type_name -> fastqueue.fsm.SavedValue
-	88, // [88:88] is the sub-list for method output_type
-	88, // [88:88] is the sub-list for method input_type
-	88, // [88:88] is the sub-list for extension type_name
-	88, // [88:88] is the sub-list for extension extendee
-	0,  // [0:88] is the sub-list for field type_name
+	43, // 59: fastqueue.fsm.QueueSettings.deploy_record:type_name -> fastqueue.fsm.Tag
+	42, // 60: fastqueue.fsm.Queue.settings:type_name -> fastqueue.fsm.QueueSettings
+	57, // 61: fastqueue.fsm.Queue.plain:type_name -> fastqueue.fsm.Group
+	56, // 62: fastqueue.fsm.Queue.recent:type_name -> fastqueue.fsm.Burst
+	55, // 63: fastqueue.fsm.Queue.finished:type_name -> fastqueue.fsm.FinishedJobs
+	56, // 64: fastqueue.fsm.Queue.in_period:type_name -> fastqueue.fsm.Burst
+	53, // 65: fastqueue.fsm.Queue.group_rates:type_name -> fastqueue.fsm.GroupRates
+	52, // 66: fastqueue.fsm.Queue.key_index:type_name -> fastqueue.fsm.KeyIndex
+	70, // 67: fastqueue.fsm.Queue.steps:type_name -> fastqueue.fsm.QueueSteps
+	51, // 68: fastqueue.fsm.Queue.topics:type_name -> fastqueue.fsm.QueueTopics
+	50, // 69: fastqueue.fsm.Queue.notices:type_name -> fastqueue.fsm.Notices
+	25, // 70: fastqueue.fsm.Queue.pause:type_name -> fastqueue.fsm.JobPause
+	48, // 71: fastqueue.fsm.Queue.limiter:type_name -> fastqueue.fsm.Limiter
+	47, // 72: fastqueue.fsm.Queue.full_target_watch:type_name -> fastqueue.fsm.FullTargetWatch
+	25, // 73: fastqueue.fsm.Queue.plain_pause:type_name -> fastqueue.fsm.JobPause
+	45, // 74: fastqueue.fsm.Queue.schedules:type_name -> fastqueue.fsm.CustomerSchedules
+	46, // 75: fastqueue.fsm.Queue.unindexed:type_name -> fastqueue.fsm.Unindexed
+	3,  // 76: fastqueue.fsm.Queue.key_use:type_name -> fastqueue.fsm.KeyUse
+	49, // 77: fastqueue.fsm.Limiter.line:type_name -> fastqueue.fsm.Ticket
+	56, // 78: fastqueue.fsm.GroupRate.recent:type_name -> fastqueue.fsm.Burst
+	25, // 79: fastqueue.fsm.GroupRate.pause:type_name -> fastqueue.fsm.JobPause
+	49, // 80: fastqueue.fsm.GroupRate.line:type_name -> fastqueue.fsm.Ticket
+	30, // 81: fastqueue.fsm.GroupRate.holders:type_name -> fastqueue.fsm.Receipt
+	71, // 82: fastqueue.fsm.Message.parent:type_name -> fastqueue.fsm.Parent
+	1,  // 83: fastqueue.fsm.Message.if_exists:type_name -> fastqueue.fsm.IfExists
+	59, // 84: fastqueue.fsm.Message.holds:type_name -> fastqueue.fsm.QueueGroup
+	61, // 85: fastqueue.fsm.Failures.failures:type_name -> fastqueue.fsm.Failure
+	65, // 86: fastqueue.fsm.Content.attributes:type_name -> fastqueue.fsm.Attribute
+	63, // 87: fastqueue.fsm.Content.compensates:type_name -> fastqueue.fsm.Compensated
+	64, // 88: fastqueue.fsm.Compensated.values:type_name -> fastqueue.fsm.SavedValue
+	89, // [89:89] is the sub-list for method output_type
+	89, // [89:89] is the sub-list for method input_type
+	89, // [89:89] is the sub-list for extension type_name
+	89, // [89:89] is the sub-list for extension extendee
+	0,  // [0:89] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_message_proto_init() }
@@ -6832,6 +6841,7 @@ func file_fsm_fsmpb_message_proto_init() {
 	if File_fsm_fsmpb_message_proto != nil {
 		return
 	}
+	file_fsm_fsmpb_level_proto_init()
 	file_fsm_fsmpb_step_proto_init()
 	file_fsm_fsmpb_message_proto_msgTypes[5].OneofWrappers = []any{}
 	file_fsm_fsmpb_message_proto_msgTypes[8].OneofWrappers = []any{}

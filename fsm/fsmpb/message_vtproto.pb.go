@@ -3167,6 +3167,20 @@ func (m *QueueSettings) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i--
 		dAtA[i] = 0xe8
 	}
+	if len(m.DeployRecord) > 0 {
+		for iNdEx := len(m.DeployRecord) - 1; iNdEx >= 0; iNdEx-- {
+			size, err := m.DeployRecord[iNdEx].MarshalToSizedBufferVT(dAtA[:i])
+			if err != nil {
+				return 0, err
+			}
+			i -= size
+			i = protohelpers.EncodeVarint(dAtA, i, uint64(size))
+			i--
+			dAtA[i] = 0x2
+			i--
+			dAtA[i] = 0xa2
+		}
+	}
 	if m.Interruptible != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Interruptible))
 		i--
@@ -6780,6 +6794,12 @@ func (m *QueueSettings) SizeVT() (n int) {
 	}
 	if m.Interruptible != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.Interruptible))
+	}
+	if len(m.DeployRecord) > 0 {
+		for _, e := range m.DeployRecord {
+			l = e.SizeVT()
+			n += 2 + l + protohelpers.SizeOfVarint(uint64(l))
+		}
 	}
 	if m.MaxSchedules != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.MaxSchedules))
@@ -17111,6 +17131,40 @@ func (m *QueueSettings) unmarshalVTDepth(dAtA []byte, dEpTh int) error {
 					break
 				}
 			}
+		case 36:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field DeployRecord", wireType)
+			}
+			var msglen int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				msglen |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			if msglen < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			postIndex := iNdEx + msglen
+			if postIndex < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.DeployRecord = append(m.DeployRecord, &Tag{})
+			if err := m.DeployRecord[len(m.DeployRecord)-1].unmarshalVTDepth(dAtA[iNdEx:postIndex], dEpTh); err != nil {
+				return err
+			}
+			iNdEx = postIndex
 		case 45:
 			if wireType != 0 {
 				return fmt.Errorf("proto: wrong wireType = %d for field MaxSchedules", wireType)

@@ -28,11 +28,16 @@ const (
 	MaxQueueNameBytes = 80
 	MaxUserNameBytes  = 128
 
-	MaxTags           = 50 // of a queue
-	MaxTagNameBytes   = 128
-	MaxTagValueBytes  = 256
-	MaxTagBytes       = 4 << 10 // names and values of all tags of a queue
-	MaxAttributeBytes = 8 << 10 // of a value in sqs_attributes
+	MaxTags          = 50 // of a queue
+	MaxTagNameBytes  = 128
+	MaxTagValueBytes = 256
+	MaxTagBytes      = 4 << 10 // names and values of all tags of a queue
+
+	// The record of a queue's deploys has an entry for each declared setting, for up to MaxTopics ended subscriptions, and for each
+	// schedule that a sync has paused.
+	MaxRecordEntries  = 250
+	MaxRecordBytes    = 16 << 10 // names and values
+	MaxAttributeBytes = 8 << 10  // of a value in sqs_attributes
 	// MaxSQSAttributeBytes is the size of all names and values in sqs_attributes. A queue record is in memory and is written often.
 	MaxSQSAttributeBytes = 10 << 10
 

@@ -12,6 +12,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/fsm/rights"
 	"github.com/fastqueue/fastqueue/fsm/store"
+	"github.com/fastqueue/fastqueue/fsm/versions"
 )
 
 // caller does the same as access.Accounts.Caller with the committed records.
@@ -101,8 +102,13 @@ func (v *View) Users(after string, limit int) (users []*fsmpb.User, more bool) {
 	if len(records) > limit {
 		records, more = records[:limit], true
 	}
+	showsVersions := v.showsVersions()
 	for _, u := range records {
-		users = append(users, access.PublicUser(u))
+		public := access.PublicUser(u)
+		if showsVersions {
+			public.SettingsVersion = versions.OfUser(u)
+		}
+		users = append(users, public)
 	}
 	return users, more
 }
@@ -129,6 +135,11 @@ func (v *View) listAPIKeys(c *fsmpb.ListAPIKeys, owner string) *fsmpb.QueryResul
 	more := len(keys) > int(c.Limit)
 	if more {
 		keys = keys[:c.Limit]
+	}
+	if v.showsVersions() {
+		for _, k := range keys {
+			k.SettingsVersion = versions.OfAPIKey(k)
+		}
 	}
 	v.showRightsOfOwners(keys)
 	return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_ApiKeys{ApiKeys: &fsmpb.APIKeyList{ApiKeys: keys, More: more}}}

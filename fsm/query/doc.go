@@ -6,7 +6,8 @@
 //
 // Reader.Query answers the queries of clients. query.go has a line for each kind, and lets large
 // queries take turns. A query reaches a queue only through queueFor, which checks the caller's rights
-// first (access.go, with the lists of users, API keys and audit records).
+// first (access.go, with the lists of users, API keys and audit records). version.go helps to add the
+// versions that updates can carry.
 //
 //   - Jobs: peek.go lists them, peek_one.go finds one by its ID or key, peek_error.go matches their
 //     errors, and output.go reads their output. why.go says why a job waits.

@@ -8,6 +8,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/internal/jobstate"
+	"github.com/fastqueue/fastqueue/fsm/versions"
 )
 
 // ReadsMuch reports whether a query can read a large part of the state. The leader runs such queries separately, so that
@@ -54,7 +55,11 @@ func (v *View) Query(q *fsmpb.Query) *fsmpb.QueryResult {
 		}
 		return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_ApiKey{ApiKey: k}}
 	case *fsmpb.Query_ListIssuers:
-		return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_Issuers{Issuers: v.reader.published.Issuers.Load()}}
+		issuers := v.reader.published.Issuers.Load()
+		if q.Principal != nil { // a node that checks a token needs no versions
+			issuers = v.issuersWithVersions(issuers)
+		}
+		return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_Issuers{Issuers: issuers}}
 	case *fsmpb.Query_GetKeys:
 		return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_Keys{Keys: v.Keys()}}
 	}
@@ -78,8 +83,12 @@ func (v *View) answer(by *access.Caller, q *fsmpb.Query) *fsmpb.QueryResult {
 		if err != nil {
 			return &fsmpb.QueryResult{Error: err}
 		}
+		stored := rec.Settings
 		by.HideAppTag(rec)
 		details := v.details(rec)
+		if v.showsVersions() {
+			details.SettingsVersion = versions.OfQueue(stored, rec.Topics)
+		}
 		by.ShowOrigin(rec, details)
 		if rec.Limiter != nil {
 			details.Limiter.Members = v.visibleMembers(by, rec)
@@ -106,7 +115,7 @@ func (v *View) answer(by *access.Caller, q *fsmpb.Query) *fsmpb.QueryResult {
 	case *fsmpb.Query_ListSets:
 		return v.listSets(by, op.ListSets)
 	case *fsmpb.Query_ListQuotas:
-		return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_Quotas{Quotas: v.reader.QuotasFor(by.Can)}}
+		return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_Quotas{Quotas: v.quotasWithVersions(v.reader.QuotasFor(by.Can))}}
 	case *fsmpb.Query_GetSet:
 		return v.GetSet(by, op.GetSet)
 	case *fsmpb.Query_CheckLeases:

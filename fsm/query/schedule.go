@@ -15,6 +15,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/fsm/rights"
 	"github.com/fastqueue/fastqueue/fsm/store"
+	"github.com/fastqueue/fastqueue/fsm/versions"
 )
 
 // NextPlanned returns the time in milliseconds at which the first schedule is due. The leader then proposes its message.
@@ -96,6 +97,11 @@ func (v *View) listSchedules(by *access.Caller, c *fsmpb.ListSchedules) *fsmpb.Q
 	})
 	if c.Name != "" && len(out.Schedules) == 0 {
 		return &fsmpb.QueryResult{Error: errcode.Reject(errcode.ScheduleNotFound)}
+	}
+	if v.showsVersions() {
+		for _, r := range out.Schedules {
+			r.SettingsVersion = versions.OfSchedule(r)
+		}
 	}
 	return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_Schedules{Schedules: out}}
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/internal/queuestate"
 	"github.com/fastqueue/fastqueue/fsm/rights"
 	"github.com/fastqueue/fastqueue/fsm/store"
+	"github.com/fastqueue/fastqueue/fsm/versions"
 )
 
 // View reads a consistent copy of the committed state. Any goroutine may open one. Close it soon,
@@ -177,6 +178,7 @@ func (v *View) Queues(c *fsmpb.ListQueues) (queues []*fsmpb.QueueInfo, more bool
 
 // listQueues returns only the queues that the caller may look at.
 func (v *View) listQueues(by *access.Caller, c *fsmpb.ListQueues) (queues []*fsmpb.QueueInfo, more bool) {
+	showsVersions := c.Details && v.showsVersions()
 	lower, upper := store.QueuesAfter(c.After)
 	if c.Prefix > c.After {
 		lower = store.QueueKey(c.Prefix)
@@ -192,6 +194,7 @@ func (v *View) listQueues(by *access.Caller, c *fsmpb.ListQueues) (queues []*fsm
 		if err := codec.Decode(value, rec); err != nil {
 			v.reader.fatal(fmt.Errorf("record under %q: %w", key, err))
 		}
+		stored := rec.Settings
 		by.HideAppTag(rec)
 		if c.DeadLetterQueue != "" && rec.Settings.GetDeadLetterQueue() != c.DeadLetterQueue || !hasTag(rec.Settings, c.Tag) {
 			return true
@@ -203,10 +206,13 @@ func (v *View) listQueues(by *access.Caller, c *fsmpb.ListQueues) (queues []*fsm
 			q := queuestate.Info(rec)
 			by.ShowOrigin(rec, q)
 			q.BlockedBy, q.Limiter = v.reader.blocker(rec.Name), v.limiterInfo(rec)
+			if showsVersions {
+				q.SettingsVersion = versions.OfQueue(stored, rec.Topics)
+			}
 			if c.Details {
 				q.OldestMs, q.NeededBy = v.oldestMS(rec), v.reader.published.Needs.Load().Of(rec)
 			} else { // 100,000 queues can have more than a GiB of them
-				q.Settings.Tags, q.Settings.SqsAttributes = nil, nil
+				q.Settings.Tags, q.Settings.SqsAttributes, q.Settings.DeployRecord = nil, nil, nil
 			}
 			queues = append(queues, q)
 		}
@@ -217,9 +223,8 @@ func (v *View) listQueues(by *access.Caller, c *fsmpb.ListQueues) (queues []*fsm
 
 // hasTag reports whether a queue has a tag. Without a value, any value matches. nil matches all queues.
 func hasTag(settings *fsmpb.QueueSettings, tag *fsmpb.Tag) bool {
-	return tag == nil || slices.ContainsFunc(settings.GetTags(), func(t *fsmpb.Tag) bool {
-		return t.Name == tag.Name && (tag.Value == "" || t.Value == tag.Value)
-	})
+	matches := func(t *fsmpb.Tag) bool { return t.Name == tag.Name && (tag.Value == "" || t.Value == tag.Value) }
+	return tag == nil || slices.ContainsFunc(settings.GetTags(), matches) || slices.ContainsFunc(settings.GetDeployRecord(), matches)
 }
 
 // FillMessages adds the contents and entries to the deliveries of a receive. It removes messages that were

@@ -46,6 +46,9 @@ func RaisesMaxRetryDelay(before *fsmpb.QueueSettings, update *fsmpb.UpdateQueue)
 	return isDefault && update.MaxRetryDelayS == nil && int64(update.GetRetryDelayS()) > longest
 }
 
+// AppTag is the tag that names the App and the language that declare a job type.
+const AppTag = "fastqueue.app"
+
 // ByName returns a function that looks up the numbers and switches of a queue.
 func ByName(settings *fsmpb.QueueSettings) func(name string) int64 {
 	return func(name string) int64 { return Named(name).Of(settings) }
@@ -118,6 +121,7 @@ func Updated(settings *fsmpb.QueueSettings, update *fsmpb.UpdateQueue) *fsmpb.Qu
 	}
 	next.Labels = slices.Compact(slices.Sorted(slices.Values(next.Labels)))
 	next.Tags = withTags(next.Tags, update.Tags, update.RemoveTags)
+	next.DeployRecord = withTags(next.DeployRecord, nil, update.RemoveTags)
 	var empty []string
 	for _, a := range update.SqsAttributes {
 		if a.Value == "" {
@@ -164,6 +168,8 @@ func Contradiction(s *fsmpb.QueueSettings) *fsmpb.Error {
 		{errcode.TooManyTopics, len(s.GetTopics()), limits.MaxTopics},
 		{errcode.TooManyTags, len(s.GetTags()), limits.MaxTags},
 		{errcode.TagsTooLong, tagBytes(s.GetTags()), limits.MaxTagBytes},
+		{errcode.RecordTooLong, len(s.GetDeployRecord()), limits.MaxRecordEntries},
+		{errcode.RecordTooLong, tagBytes(s.GetDeployRecord()), limits.MaxRecordBytes},
 		{errcode.AttributesTooLong, tagBytes(s.GetSqsAttributes()), limits.MaxSQSAttributeBytes},
 	} {
 		if limited.count > limited.limit {

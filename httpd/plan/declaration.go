@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/fastqueue/fastqueue/fsm/setting"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
@@ -59,11 +60,13 @@ type Queue struct {
 // LiveQueue is what the API says about a queue.
 type LiveQueue struct {
 	Queue
-	BlocksTopics []string `json:"blocks_topics"`
-	Refusal      string   `json:"refusal"`
-	MessageCount int64    `json:"message_count"`
-	Dead         int64    `json:"dead"`
-	Schedules    int64    `json:"schedules"` // of customers
+	Version      string            `json:"version"` // empty during an upgrade
+	Record       map[string]string `json:"deploy_record"`
+	BlocksTopics []string          `json:"blocks_topics"`
+	Refusal      string            `json:"refusal"`
+	MessageCount int64             `json:"message_count"`
+	Dead         int64             `json:"dead"`
+	Schedules    int64             `json:"schedules"` // of customers
 	NeededBy     struct {
 		Schedules int64 `json:"schedules"`
 	} `json:"needed_by"`
@@ -77,6 +80,8 @@ type Schedule struct {
 	TimeZone string         `json:"time_zone,omitempty"`
 	Message  jsontext.Value `json:"message,omitzero"`
 	Paused   bool           `json:"paused"`
+
+	Version string `json:"-"` // only in a cluster
 }
 
 // CanSkip reports whether a mistake in the declaration of a job type does not concern a sender or worker.
@@ -95,6 +100,19 @@ func (d *Declarations) Covers(s *Schedule) bool {
 func (d *Declarations) onlyAdds() bool { return d.Mode == Send || d.Mode == Work }
 
 func (d *Declarations) onlyCreates() bool { return d.Mode == Create || d.onlyAdds() }
+
+// IsSync reports whether the caller is a sync, or the preview of one.
+func (d *Declarations) IsSync() bool { return !d.onlyCreates() }
+
+// CheckTags refuses a tag that a sync would write in turns with its own record.
+func (d *Declarations) CheckTags(q *Queue) error {
+	for _, name := range slices.Sorted(maps.Keys(q.Tags)) {
+		if d.IsSync() && setting.IsRecordEntry(name) {
+			return apierror.Invalid("tags", "not have %q, because FastQueue records deploys under that name. Choose another one", name)
+		}
+	}
+	return nil
+}
 
 var appName = regexp.MustCompile(`^[^/]+/[^/]+$`)
 

@@ -16,6 +16,8 @@ type Cluster struct {
 	Hidden    map[string]bool       // the caller may not see whether these queues exist
 	Schedules map[string]*Schedule  // the declared ones, and those that send to Queues
 	Can       []*fsmpb.Right
+
+	HasRecordField bool // otherwise the record of a queue counts towards the limits of its tags
 }
 
 // Kind is the kind of an object.
@@ -36,6 +38,8 @@ type Step struct {
 	Lines  []string // of an update
 	Note   string   // a sentence for the caller after the step
 	Wave   int
+
+	Version string // of the object that an update was planned for; empty: the update has no condition
 
 	Queue      string // that the object is or sends to
 	IsOptional bool   // the caller can do its work after a rejection
@@ -84,7 +88,7 @@ type planner struct {
 
 // Make compares checked declarations with a cluster.
 func Make(d *Declarations, c *Cluster) *Plan {
-	p := &planner{Declarations: d, cluster: c, declared: map[string]*Queue{}, needs: setOf(d.Needs)}
+	p := &planner{Declarations: d, cluster: withRecordsAsTags(c), declared: map[string]*Queue{}, needs: setOf(d.Needs)}
 	for i := range d.Queues {
 		p.declared[d.Queues[i].Name] = &d.Queues[i]
 	}
@@ -163,9 +167,12 @@ func (p *planner) add(s Step) {
 }
 
 func (p *planner) addUpdate(u *update, wave int, isOptional bool) {
-	u.dropRecordWithoutRoom()
+	if !p.cluster.HasRecordField {
+		u.dropRecordWithoutRoom()
+	}
 	if fields := u.request(); fields != nil {
-		p.add(Step{Kind: OfQueue, Name: u.have.Name, Queue: u.have.Name, Fields: fields, Lines: u.lines, Wave: wave, IsOptional: isOptional})
+		name := u.have.Name
+		p.add(Step{Kind: OfQueue, Name: name, Queue: name, Version: u.have.Version, Fields: fields, Lines: u.lines, Wave: wave, IsOptional: isOptional})
 	}
 }
 

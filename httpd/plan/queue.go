@@ -8,6 +8,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/limits"
+	"github.com/fastqueue/fastqueue/fsm/setting"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 )
 
@@ -64,7 +65,7 @@ func (p *planner) create(q *Queue) {
 		if tags[stateTag] = synced; p.onlyAdds() {
 			tags[stateTag] = created
 		}
-		if !haveRoom(tags) {
+		if !p.cluster.HasRecordField && !haveRoom(tags) {
 			tags = q.wantedTags()
 		}
 	}
@@ -210,7 +211,7 @@ func (u *update) setTags(tags, attributes map[string]string, areAll bool) {
 		_, isWanted := tags[name]
 		switch {
 		case isWanted:
-		case isRecord(name) && (!areAll || tags[appTag] != "" || u.have.Tags[appTag] == ""):
+		case setting.IsRecordEntry(name) && (!areAll || tags[appTag] != "" || u.have.Tags[appTag] == ""):
 			delete(before, name)
 		case areAll:
 			u.untag(name)

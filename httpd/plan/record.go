@@ -6,18 +6,23 @@ import (
 	"strings"
 
 	"github.com/fastqueue/fastqueue/fsm/limits"
+	"github.com/fastqueue/fastqueue/fsm/setting"
 )
 
-// These tags of a queue record what earlier plans have done. Programs of the previous release know the first three.
+// These tags of a queue record what earlier plans have done. The cluster stores all but appTag in the field deploy_record
+// (fsm/setting/deploy_record.go).
 const (
-	appTag    = "fastqueue.app"    // the App and language that declare a job type
-	endedTag  = "fastqueue.ended." // and a topic: sync has ended the subscription, so only a sync restores it
-	pausedTag = "fastqueue.paused" // sync has paused the schedule, so a sync may resume it
-	stateTag  = "fastqueue.state"  // one of the states below. A queue without it has no record of its settings
+	appTag    = setting.AppTag      // the App and language that declare a job type
+	pausedTag = setting.PausedEntry // sync has paused the schedule, so a sync may resume it
+	stateTag  = setting.StateEntry  // one of the states below. A queue without it has no record of its settings
+
+	// endedTag and a topic say that a sync has ended the subscription, so only a sync restores it. The value is a number that
+	// rises with each such sync.
+	endedTag = setting.EndedEntry
 
 	// settingTag and a name say that the code has declared this setting. The value is the one that a plan has written.
 	// It is empty if there is none, or if the setting has been reset since.
-	settingTag = "fastqueue.setting."
+	settingTag = setting.SettingEntry
 	topicsTag  = settingTag + "topics"
 	addedTag   = settingTag + "added_topic" // A sender or worker has added this subscription since the last sync.
 )
@@ -31,10 +36,19 @@ const (
 // AppTag is the tag that names the App of a job type.
 const AppTag = appTag
 
-func isRecord(tag string) bool {
-	return tag == stateTag || slices.ContainsFunc([]string{endedTag, pausedTag, settingTag}, func(start string) bool {
-		return strings.HasPrefix(tag, start)
-	})
+// withRecordsAsTags returns a copy in which the record of each queue is among its tags, as it is in requests.
+func withRecordsAsTags(c *Cluster) *Cluster {
+	merged := *c
+	merged.Queues = maps.Clone(c.Queues)
+	for name, q := range c.Queues {
+		if len(q.Record) > 0 {
+			whole := *q
+			whole.Tags = maps.Clone(q.Record)
+			maps.Copy(whole.Tags, q.Tags)
+			merged.Queues[name] = &whole
+		}
+	}
+	return &merged
 }
 
 // record returns the tags for the declared settings of a queue that will have the settings after.

@@ -59,6 +59,7 @@ func (p *planner) schedule(s Schedule) {
 	case have.Queue != s.Queue && !p.IsFile:
 		step.Note = fmt.Sprintf("The schedule %s sent to the queue %s, and now sends to %s. All queues share the names of schedules.", s.Name, have.Queue, s.Queue)
 	}
+	step.Version = have.Version
 	change := func(field string, from, to any) {
 		if from != to {
 			step.Fields[field], step.Lines = to, append(step.Lines, line(field, from, to))
@@ -97,7 +98,10 @@ func (p *planner) pause(s *Schedule) {
 		u := newUpdate(queue)
 		u.tag(s.pausedTag(), "sync")
 		p.addUpdate(u, afterQueues, false)
-		p.add(Step{Kind: OfSchedule, Name: s.Name, Queue: s.Queue, Wave: scheduleWave, Fields: Fields{"paused": true}, Lines: []string{line("paused", false, true)}})
+		p.add(Step{
+			Kind: OfSchedule, Name: s.Name, Queue: s.Queue, Version: s.Version, Wave: scheduleWave,
+			Fields: Fields{"paused": true}, Lines: []string{line("paused", false, true)},
+		})
 	}
 }
 

@@ -1,8 +1,13 @@
 package plan
 
 import (
+	"cmp"
+	"maps"
 	"slices"
+	"strconv"
+	"strings"
 
+	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 )
 
@@ -63,10 +68,32 @@ func (p *planner) refuseRenamedTopic(queue string, have *LiveQueue, topics []str
 	}
 }
 
-// recordEnded marks the subscriptions that end if only topics stay.
+// recordEnded marks the subscriptions that end if only topics stay. The record keeps as many as a queue can have topics, and
+// forgets the oldest ones.
 func (u *update) recordEnded(topics []string) {
-	for _, topic := range without(u.have.Topics, topics) {
-		u.tag(endedTag+topic, "sync")
+	ended := without(u.have.Topics, topics)
+	if len(ended) == 0 {
+		return
+	}
+	numberOf := func(tag string) int {
+		n, _ := strconv.Atoi(u.have.Tags[tag]) // the records of earlier releases have a word, and are the oldest
+		return n
+	}
+	var earlier []string
+	newest := 0
+	for _, tag := range slices.Sorted(maps.Keys(u.have.Tags)) {
+		topic, isEnded := strings.CutPrefix(tag, endedTag)
+		if isEnded && !slices.Contains(topics, topic) && !slices.Contains(ended, topic) {
+			earlier, newest = append(earlier, tag), max(newest, numberOf(tag))
+		}
+	}
+	for _, topic := range ended {
+		u.tag(endedTag+topic, strconv.Itoa(newest+1))
+	}
+	slices.SortStableFunc(earlier, func(a, b string) int { return cmp.Compare(numberOf(a), numberOf(b)) })
+	excess := min(len(earlier), max(0, len(earlier)+len(ended)-limits.MaxTopics))
+	for _, tag := range earlier[:excess] {
+		u.untag(tag)
 	}
 }
 

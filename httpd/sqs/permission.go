@@ -108,25 +108,23 @@ func removePermission(ctx context.Context, c *call, in *removePermissionInput) (
 }
 
 func (c *call) changePolicy(ctx context.Context, change func(*policy) error) error {
-	q, err := c.read(ctx, c.queue)
-	if err != nil {
-		return err
-	}
-	p := &policy{Version: "2008-10-17", ID: c.arn(c.queue) + "/SQSDefaultPolicy"}
-	if text := textOf(q.GetSettings().GetSqsAttributes(), policyAttribute); text != "" {
-		p = &policy{}
-		if err := json.Unmarshal([]byte(text), p); err != nil {
-			return invalidParameter("The Policy of the queue cannot be changed by label: %v", err)
+	return c.applyAfterRead(ctx, func(settings *fsmpb.QueueSettings) (_ *fsmpb.UpdateQueue, err error) {
+		p := &policy{Version: "2008-10-17", ID: c.arn(c.queue) + "/SQSDefaultPolicy"}
+		if text := textOf(settings.GetSqsAttributes(), policyAttribute); text != "" {
+			p = &policy{}
+			if err := json.Unmarshal([]byte(text), p); err != nil {
+				return nil, invalidParameter("The Policy of the queue cannot be changed by label: %v", err)
+			}
 		}
-	}
-	if err := change(p); err != nil {
-		return err
-	}
-	value := []byte{}
-	if len(p.Statements) > 0 {
-		if value, err = json.Marshal(p); err != nil {
-			return fmt.Errorf("encode policy: %w", err)
+		if err := change(p); err != nil {
+			return nil, err
 		}
-	}
-	return c.apply(ctx, &fsmpb.UpdateQueue{Name: c.queue, SqsAttributes: []*fsmpb.Tag{{Name: policyAttribute, Value: string(value)}}})
+		value := []byte{}
+		if len(p.Statements) > 0 {
+			if value, err = json.Marshal(p); err != nil {
+				return nil, fmt.Errorf("encode policy: %w", err)
+			}
+		}
+		return &fsmpb.UpdateQueue{Name: c.queue, SqsAttributes: []*fsmpb.Tag{{Name: policyAttribute, Value: string(value)}}}, nil
+	})
 }

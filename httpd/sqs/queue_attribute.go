@@ -12,6 +12,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/setting"
 )
@@ -236,25 +237,43 @@ func setQueueAttributes(ctx context.Context, c *call, in *setAttributesInput) (a
 	if err != nil {
 		return nil, err
 	}
-	if update.DeduplicatePerGroup != nil || in.Attributes[throughputLimit] != "" {
+	setsLimit := update.DeduplicatePerGroup != nil || in.Attributes[throughputLimit] != ""
+	key, hasKey := in.Attributes[kmsKey]
+	removesKey := hasKey && key == ""
+	if !setsLimit && !removesKey {
+		return nil, c.apply(ctx, update)
+	}
+	return nil, c.applyAfterRead(ctx, func(settings *fsmpb.QueueSettings) (*fsmpb.UpdateQueue, error) {
+		next := proto.CloneOf(update)
+		if setsLimit {
+			if err := checkThroughputLimit(next, settings); err != nil {
+				return nil, err
+			}
+		}
+		if removesKey && textOf(settings.GetSqsAttributes(), kmsKey) != "" {
+			endEncryption(next)
+		}
+		return next, nil
+	})
+}
+
+// applyAfterRead applies an update that depends on the settings of the queue. It starts again if another request has changed them
+// in the meantime.
+func (c *call) applyAfterRead(ctx context.Context, updateFor func(*fsmpb.QueueSettings) (*fsmpb.UpdateQueue, error)) error {
+	for {
 		q, err := c.read(ctx, c.queue)
 		if err != nil {
-			return nil, err
+			return err
 		}
-		if err := checkThroughputLimit(update, q.GetSettings()); err != nil {
-			return nil, err
-		}
-	}
-	if key, given := in.Attributes[kmsKey]; given && key == "" {
-		q, err := c.read(ctx, c.queue)
+		update, err := updateFor(q.GetSettings())
 		if err != nil {
-			return nil, err
+			return err
 		}
-		if textOf(q.GetSettings().GetSqsAttributes(), kmsKey) != "" {
-			endEncryption(update)
+		update.IfVersion = q.GetSettingsVersion()
+		if err := c.apply(ctx, update); !errcode.Has(err, errcode.SettingsChanged) {
+			return err
 		}
 	}
-	return nil, c.apply(ctx, update)
 }
 
 func (c *call) apply(ctx context.Context, update *fsmpb.UpdateQueue) error {

@@ -9,6 +9,7 @@ var types = map[string]map[string]string{
 	"bytes":   spelled("integer", "int64", "int", "number"),
 	"seconds": spelled("integer", "int64", "int | timedelta", "number"),
 	"switch":  spelled("boolean", "bool", "bool", "boolean"),
+	"text":    spelled("string", "string", "str", "string"),
 	"queue":   spelled("string", "string", "str | Named", "string"),
 	"queues":  spelled("array", "[]string", "Sequence[str | Named]", "string[]"),
 	"names":   spelled("array", "[]string", "Sequence[str]", "string[]"),

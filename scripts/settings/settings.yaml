@@ -345,6 +345,11 @@ settings:
     doc: How many waiting messages this update may delete. An update fails with their number if its
       `retention` would delete more, or if it clears `on_dead` while more notices wait.
 
+  - name: if_version
+    value: {type: text, only: update}
+    doc: The version in the details of the queue. If another request has changed its settings since
+      you read them, nothing changes, and the update fails with the code settings_changed.
+
   - name: edition
     value: {type: number, min: 1, max: 2, default: 1, implied: true, retired: true}
     doc: Has no effect, because every queue has the rules of edition 2.

@@ -58,8 +58,10 @@ type Value struct {
 	Retired           bool   // only nodes know it, because the previous release's Go library can send it
 }
 
-func (v Value) IsNumber() bool     { return types[v.Type]["api"] == "integer" }
-func (v Value) IsCollection() bool { return !v.IsNumber() && v.Type != "switch" && v.Type != "queue" }
+func (v Value) IsNumber() bool { return types[v.Type]["api"] == "integer" }
+func (v Value) IsCollection() bool {
+	return slices.Contains([]string{"array", "object"}, types[v.Type]["api"])
+}
 
 func parseTable(text []byte) (*table, error) {
 	var t table

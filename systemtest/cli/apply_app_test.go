@@ -31,8 +31,8 @@ func TestApplyAnExportOfAnApp(t *testing.T) {
 	a.apply(`queues: [{name: shop.mail, max_length: 1000000, max_attempts: 20, max_retry_delay: 1h, keep_finished: 1d, deduplication_window: 1d,
 		tags: {fastqueue.app: shop/python}}]`, "", "")
 	q, err = a.api.Queue(t.Context(), "shop.mail")
-	if must(t, err); q.Tags["fastqueue.ended.shop.paid"] == "" || q.Tags["fastqueue.paused"] == "" {
-		t.Errorf("got the tags %v", q.Tags)
+	if must(t, err); q.DeployRecord["fastqueue.ended.shop.paid"] == "" || q.DeployRecord["fastqueue.paused"] == "" {
+		t.Errorf("got the record %v", q.DeployRecord)
 	}
 	a.apply(a.OK("export"), "--dry-run", "")
 

@@ -13,6 +13,7 @@ import (
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
+	"github.com/fastqueue/fastqueue/fsm/versions"
 )
 
 // NewQuotaCommand returns the command quota.
@@ -83,6 +84,14 @@ jobs alone reach the limit, sends fail and workers continue. No unfinished job i
 			own, outer := tree[prefix], tree.Covering(prefix[:len(prefix)-1])
 			change.MaxBytes = cmp.Or(change.MaxBytes, new(cmp.Or(own.MaxBytes, outer.MaxBytes)))
 			change.MaxObjects = cmp.Or(change.MaxObjects, new(cmp.Or(own.MaxObjects, outer.MaxObjects)))
+			cluster, err := admin.New(api).Cluster(c.Context())
+			if err != nil {
+				return fmt.Errorf("read the level of the cluster: %w", err)
+			}
+			change.IfVersion = own.Version
+			if own.Prefix == "" && cluster.Level >= versions.Level {
+				change.IfVersion = admin.NoVersion
+			}
 		}
 		if change == (admin.QuotaUpdate{}) {
 			return cli.Usage(errors.New("nothing to set: give --max-bytes, --max-objects or --full"))

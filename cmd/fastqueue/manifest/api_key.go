@@ -158,7 +158,7 @@ func planAPIKeyUpdate(p *planner, e *entry, have object) {
 		return
 	}
 	p.add("update", e.name, lines, 0, func(ctx context.Context) (err error) {
-		var u admin.APIKeyUpdate
+		u := admin.APIKeyUpdate{IfVersion: p.versionOf(have)}
 		if err = changes.copyTo(&u); err == nil {
 			_, err = admin.New(p.api).UpdateAPIKey(ctx, have.text("id"), u)
 		}

@@ -14,6 +14,9 @@ import (
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 )
 
+// maxRounds limits how often apply plans, because another caller has changed an object between the plan and its update.
+const maxRounds = 10
+
 func NewApplyCommand() *cobra.Command {
 	var out cli.Output
 	var paths []string
@@ -63,6 +66,16 @@ command checks everything before its first change. After a failure, run it again
 		planned := len(changes)
 		if !dryRun {
 			changes, err = plan.Apply(c.Context())
+		}
+		for round := 1; round < maxRounds && hasCode(err, client.CodeSettingsChanged); round++ {
+			var again *Plan
+			if again, err = file.Plan(c.Context(), api, options); err != nil {
+				break
+			}
+			plan, planned = again, len(changes)+len(again.Changes())
+			var more []Change
+			more, err = plan.Apply(c.Context())
+			changes = append(changes, more...)
 		}
 		err = errors.Join(err, printChanges(c, &out, changes, plan.Notes))
 		switch {

@@ -9,6 +9,7 @@ import (
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/setting"
 	"github.com/fastqueue/fastqueue/httpd/plan"
 )
 
@@ -29,6 +30,7 @@ func (p *planner) planDeclared() {
 		d.Mode = plan.Prune
 	}
 	c := &plan.Cluster{Queues: map[string]*plan.LiveQueue{}, Schedules: map[string]*plan.Schedule{}, Can: p.can}
+	c.HasRecordField = p.level >= setting.RecordLevel
 	for _, e := range p.sections[queues] {
 		d.Queues = append(d.Queues, *as[plan.Queue](e.object))
 	}
@@ -41,6 +43,7 @@ func (p *planner) planDeclared() {
 	for _, s := range p.lists[schedules] {
 		if name := s.text("name"); !p.Prune || p.byName[schedules] == nil || p.byName[schedules][name] != nil || p.isOfApp(s) { // or it is deleted
 			c.Schedules[name] = as[plan.Schedule](s)
+			c.Schedules[name].Version = s.text("version")
 		}
 	}
 	planned := plan.Make(d, c)
@@ -56,6 +59,7 @@ func (p *planner) planDeclared() {
 			p.problems.add(at, "%s", problem.Text)
 		}
 	}
+	var chain plan.VersionChain
 	for _, s := range planned.Steps {
 		change := Change{Action: "update", Kind: string(s.Kind), Name: s.Name, Details: s.Lines}
 		if s.IsNew {
@@ -66,7 +70,9 @@ func (p *planner) planDeclared() {
 		}
 		p.plan.steps = append(p.plan.steps, step{
 			Change: change, isQuiet: s.IsQuiet(), phase: slices.Index(kinds, queues), wave: s.Wave, parallel: queues.parallel,
-			do: func(ctx context.Context) error { return carryOut(ctx, p.api, s) },
+			do: func(ctx context.Context) error {
+				return chain.Do(s, func(fields plan.Fields) (string, error) { return carryOut(ctx, p.api, s, maps.Clone(fields)) })
+			},
 		})
 	}
 }
@@ -75,8 +81,9 @@ func kindOf(k plan.Kind) *kind {
 	return map[plan.Kind]*kind{plan.OfQueue: queues, plan.OfSchedule: schedules}[k]
 }
 
-func carryOut(ctx context.Context, api *client.Client, s plan.Step) error {
-	fields := object(maps.Clone(s.Fields))
+// carryOut sends the request of a step, and returns the new version of a queue. It changes fields.
+func carryOut(ctx context.Context, api *client.Client, s plan.Step, fields object) (version string, err error) {
+	var updated client.Queue
 	switch {
 	case s.Kind == plan.OfQueue && s.IsNew:
 		for name, value := range fields {
@@ -84,20 +91,21 @@ func carryOut(ctx context.Context, api *client.Client, s plan.Step) error {
 				fields[name] = -1 // for the client, 0 means the default
 			}
 		}
-		return request(ctx, api.CreateQueue, s.Name, fields)
+		_, err = request(ctx, api.CreateQueue, s.Name, fields)
 	case s.Kind == plan.OfQueue:
-		return request(ctx, api.UpdateQueue, s.Name, fields)
+		updated, err = request(ctx, api.UpdateQueue, s.Name, fields)
 	case s.IsNew:
-		return request(ctx, api.CreateSchedule, s.Name, fields)
+		_, err = request(ctx, api.CreateSchedule, s.Name, fields)
+	default:
+		_, err = request(ctx, api.UpdateSchedule, s.Name, fields)
 	}
-	return request(ctx, api.UpdateSchedule, s.Name, fields)
+	return updated.Version, err
 }
 
-func request[In, Out any](ctx context.Context, method func(context.Context, string, In) (Out, error), name string, fields object) error {
+func request[In, Out any](ctx context.Context, method func(context.Context, string, In) (Out, error), name string, fields object) (out Out, _ error) {
 	var in In
-	err := fields.copyTo(&in)
-	if err == nil {
-		_, err = method(ctx, name, in)
+	if err := fields.copyTo(&in); err != nil {
+		return out, err
 	}
-	return err
+	return method(ctx, name, in)
 }

@@ -2,6 +2,7 @@
 //
 // Read checks the files by themselves. File.Plan compares them with the cluster and checks everything that depends on it.
 // Only Plan.Apply changes something. No state is kept between runs, so another run finishes one that has failed.
+// Each update carries the version that the plan has read, and the command plans again if the cluster rejects that version.
 // Before the first change, all entries are checked with the rules of the API (httpd/check.go).
 //
 // Queues and schedules are planned by httpd/plan, as for the libraries (declared.go).

@@ -86,7 +86,7 @@ func planIssuer(p *planner, e *entry) {
 		p.problems.add(e.start, "%s is the caller and must keep the right admin from the issuer %s: apply the file as another admin", p.caller.Username, e.name)
 	}
 	p.add(action, e.name, lines, 0, func(ctx context.Context) (err error) {
-		settings := admin.IssuerSettings{ClientSecret: secret}
+		settings := admin.IssuerSettings{ClientSecret: secret, IfVersion: p.versionOf(have)}
 		if err = e.copyTo(&settings); err == nil {
 			_, err = admin.New(p.api).SetIssuer(ctx, e.name, settings)
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/fastqueue/fastqueue/client/admin"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/rights"
+	"github.com/fastqueue/fastqueue/fsm/versions"
 )
 
 // Change is a difference between the file and the cluster.
@@ -103,6 +104,7 @@ type planner struct {
 	plan     Plan
 	problems Problems
 	token    string // of the caller
+	level    uint32 // of the cluster
 	kind     *kind  // that is compared now
 
 	reviewer    bool             // see isReviewer
@@ -125,7 +127,11 @@ func (f *File) Plan(ctx context.Context, api *client.Client, options Options) (*
 	if err != nil {
 		return nil, err
 	}
-	p := &planner{cluster: c, File: f, Options: options}
+	status, err := admin.New(api).Cluster(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("read the level of the cluster: %w", err)
+	}
+	p := &planner{cluster: c, File: f, Options: options, level: status.Level}
 	for _, k := range kinds {
 		switch managed := f.byName[k] != nil; {
 		case managed && !c.mayRead(k):
@@ -191,6 +197,14 @@ func (p *planner) add(action, name string, details []string, wave int, do func(c
 	p.plan.steps = append(p.plan.steps, step{Change{action, p.kind.noun, name, details}, false, phase, wave, p.kind.parallel, do})
 }
 
+// versionOf returns the version that the change of an object carries. have is nil for a new quota or issuer.
+func (p *planner) versionOf(have object) string {
+	if have == nil && p.level >= versions.Level {
+		return admin.NoVersion
+	}
+	return have.text("version")
+}
+
 // remove adds a step that deletes. It succeeds if the error has the code gone.
 func (p *planner) remove(name, gone string, details []string, do func(context.Context) error) {
 	p.add("delete", name, details, 0, func(ctx context.Context) error { return unless(do(ctx), gone) })
@@ -248,6 +262,7 @@ func (p *Plan) Changes() []Change {
 }
 
 // Apply makes the changes and returns those that it has made. After an error, it begins no more of them.
+// The error has client.CodeSettingsChanged if another caller has changed an object since the plan.
 func (p *Plan) Apply(ctx context.Context) (done []Change, err error) {
 	done = []Change{}
 	for rest := p.steps; len(rest) > 0 && err == nil; {

@@ -44,7 +44,7 @@ func planQuota(p *planner, e *entry) {
 	have := p.find(quotas, e.name)
 	_, lines := differences(quotas.fields, have, e.object)
 	after := p.forecast.after[e.name]
-	change := admin.QuotaUpdate{MaxBytes: &after.MaxBytes, MaxObjects: &after.MaxObjects}
+	change := admin.QuotaUpdate{MaxBytes: &after.MaxBytes, MaxObjects: &after.MaxObjects, IfVersion: p.versionOf(have)}
 	if full, given := e.object["full"].(bool); given && full != after.Full {
 		lines = append(lines, fmt.Sprintf("full: %t -> %t", after.Full, full))
 		after.Full, change.Full = full, &full

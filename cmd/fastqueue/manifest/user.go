@@ -52,7 +52,9 @@ func planUser(p *planner, e *entry) {
 		if p.caller.Issuer != "" && isAdmin(have) { // after the new admins
 			wave = 1
 		}
-		p.add("update", e.name, lines, wave, func(ctx context.Context) error { return admin.New(p.api).SetRights(ctx, e.name, e.list("can")) })
+		p.add("update", e.name, lines, wave, func(ctx context.Context) error {
+			return admin.New(p.api).UpdateUser(ctx, e.name, admin.UserUpdate{Can: e.list("can"), IfVersion: p.versionOf(have)})
+		})
 	}
 }
 

@@ -119,6 +119,7 @@ type queueFlags struct {
 	removeTags      []string
 	labels          []string
 	deleteUpTo      int64
+	ifVersion       string
 
 	topics, nonblockingTopics, removeSubscribers []string
 }
@@ -147,6 +148,8 @@ func (q *queueFlags) add(f *pflag.FlagSet, isNew bool) {
 		f.StringArrayVar(&q.removeTags, "remove-tag", nil, "name of a tag to remove; can be given several times")
 		f.Int64Var(&q.deleteUpTo, "delete-up-to", 0, "number of waiting messages that the new settings may delete")
 		cli.IgnoreSetting(f, "delete-up-to")
+		f.StringVar(&q.ifVersion, "if-version", "", `fail unless the settings still have this version, which "queue show -o json" prints`)
+		cli.IgnoreSetting(f, "if-version")
 	}
 }
 
@@ -233,6 +236,9 @@ func (q *queueFlags) forUpdate(f *pflag.FlagSet) (u client.QueueUpdate, err erro
 		return u, errors.New("nothing to change: give a setting, such as --max-length or --max-attempts")
 	case q.deleteUpTo != 0:
 		u.DeleteUpTo = &q.deleteUpTo
+	}
+	if q.ifVersion != "" {
+		u.IfVersion = &q.ifVersion
 	}
 	return u, copyTo(&u, settings)
 }

@@ -229,7 +229,7 @@ func (o *scheduleFlags) changes(c *cobra.Command, api *client.Client, name strin
 	if err != nil {
 		return u, fmt.Errorf("update schedule %s: %w", name, err)
 	}
-	u.Message = &current.Message
+	u.Message, u.IfVersion = &current.Message, current.Version
 	return u, o.putMessage(c, u.Message)
 }
 

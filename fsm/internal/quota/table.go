@@ -17,6 +17,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/fsm/rights"
 	"github.com/fastqueue/fastqueue/fsm/store"
+	"github.com/fastqueue/fastqueue/fsm/versions"
 )
 
 // A quota limits the queues whose names begin with its prefix, unless they have a longer one. Only
@@ -144,6 +145,13 @@ func (all *Table) ApplyPut(c *fsmpb.PutQuota) *fsmpb.Result {
 	isPrefix := c.Prefix != "" && rights.IsPattern(c.Prefix+rights.AnyQueue)
 	if !isPrefix || min(bytes, objects) < 0 || max(bytes, objects) > limits.MaxQuotaValue {
 		return errcode.Rejected(errcode.Invalid)
+	}
+	version := versions.None
+	if t := all.ByPrefix[c.Prefix]; t != nil {
+		version = versions.OfQuota(t.Info())
+	}
+	if err := versions.Check(c.IfVersion, version); err != nil {
+		return &fsmpb.Result{Error: err}
 	}
 	if i, exists := queuestate.PositionOfQuota(all.Sorted, c.Prefix); !exists {
 		if len(all.Sorted) >= limits.MaxQuotas {

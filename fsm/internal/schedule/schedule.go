@@ -16,6 +16,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/internal/txn"
 	"github.com/fastqueue/fastqueue/fsm/limits"
 	"github.com/fastqueue/fastqueue/fsm/store"
+	"github.com/fastqueue/fastqueue/fsm/versions"
 )
 
 // A schedule sends a message at planned times. Entries contain these times, because the state machine knows neither cron nor time
@@ -87,6 +88,9 @@ func (t *Table) ApplyUpdate(by access.Caller, c *fsmpb.UpdateSchedule) *fsmpb.Re
 	}
 	if r.Version != next.Version {
 		return errcode.Rejected(errcode.ScheduleChanged)
+	}
+	if err := versions.Check(c.IfVersion, versions.OfSchedule(r)); err != nil {
+		return &fsmpb.Result{Error: err}
 	}
 	if err := t.queues.InvalidScheduled(next); err != nil {
 		return &fsmpb.Result{Error: err}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/versions"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 )
 
@@ -16,6 +17,14 @@ func FormatID(id uint64) string { return strconv.FormatUint(id, 10) }
 func ParseID(text string) (uint64, bool) {
 	id, err := strconv.ParseUint(text, 10, 64)
 	return id, err == nil && FormatID(id) == text
+}
+
+// CheckVersion checks the field if_version. An empty one is no condition, because reads have no version during an upgrade.
+func CheckVersion(text string) error {
+	if text != "" && !versions.IsValid(text) {
+		return apierror.Invalid("if_version", "be the version that a read has returned, or %s for a new quota or issuer", versions.None)
+	}
+	return nil
 }
 
 // Sentence replaces an error of the API with the text that a client would get.

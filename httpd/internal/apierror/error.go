@@ -135,6 +135,8 @@ var Explanations = map[string]explanation{
 	errcode.TaskEnded:          {http.StatusConflict, "The task has ended, so it cannot be changed. Start another one."},
 	errcode.ScheduleExists:     {http.StatusConflict, "A schedule with this name already exists. Update it, or choose another name."},
 	errcode.ScheduleChanged:    {http.StatusConflict, "Another request has changed the schedule at the same time. Retry the request."},
+	errcode.SettingsChanged:    {http.StatusConflict, "Another request has changed these settings since they were read. Read them again, and repeat your change."},
+	errcode.RecordTooLong:      {http.StatusConflict, "The deploy_record of the queue would have {count} entries or bytes, and the limit is {limit}. Remove those of deleted schedules with remove_tags."},
 	errcode.SetExists:          {http.StatusConflict, "A set with this name already exists. Delete it, or choose another name."},
 	errcode.SetSealed:          {http.StatusConflict, "The set is sealed, so only follow-up jobs and children of its members can join it. Use another set."},
 	errcode.SetExpired:         {http.StatusConflict, "The set has expired, because it got neither a member nor its seal for a day. Use another set."},

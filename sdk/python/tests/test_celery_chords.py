@@ -18,7 +18,7 @@ from kombu import Message
 from kombu.exceptions import OperationalError
 from test_celery import action, app, dead_letters, node, worker  # noqa: F401
 
-from fastqueue.celery import _envelope
+from fastqueue.celery import _cluster, _envelope
 from fastqueue.celery._chord_log import Tally
 
 # ruff: noqa: F811
@@ -281,6 +281,21 @@ def test_short_expiry_of_one_process_keeps_the_results_of_others(node):
         with make("expiry", result_expires=expires) as app:
             app.backend.mark_as_done(uuid.uuid4().hex, 1)
         assert node.client().queue("expiry.celery.results").details()["retention"] == retention
+
+
+def test_process_keeps_a_longer_expiry_that_another_sets_meanwhile(node, monkeypatch):
+    results, update = node.client().queue("raced.celery.results"), _cluster.update
+
+    def overtaken(*arguments):
+        results.update(retention=9000)
+        return update(*arguments)
+
+    with make("raced", result_expires=60) as app:
+        app.backend.mark_as_done(uuid.uuid4().hex, 1)
+    monkeypatch.setattr(_cluster, "update", overtaken)
+    with make("raced", result_expires=3600) as app:
+        app.backend.mark_as_done(uuid.uuid4().hex, 1)
+    assert results.details()["retention"] == 9000
 
 
 def test_task_whose_last_lease_expires_fails_with_its_chord(node):

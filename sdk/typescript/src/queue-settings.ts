@@ -256,6 +256,12 @@ export interface QueueUpdate extends Omit<GivenSettings, FixedSetting> {
    * 1,000,000,000,000. Only an update takes it. Default: 0.
    */
   deleteUpTo?: number;
+  /**
+   * The version in the details of the queue. If another request has changed its settings since you
+   * read them, nothing changes, and the update fails with the code settings_changed. Only an update
+   * takes it. Default: none.
+   */
+  ifVersion?: string;
 }
 
 /** @internal Nodes ignore unknown settings of a new queue, so the client checks the names. */
@@ -298,4 +304,4 @@ export const settingNames = [
 ];
 
 /** @internal The names that `update` accepts. */
-export const updateNames = [...settingNames, "removeSubscribers", "nonblockingTopics", "liftPauses", "deleteUpTo"];
+export const updateNames = [...settingNames, "removeSubscribers", "nonblockingTopics", "liftPauses", "deleteUpTo", "ifVersion"];

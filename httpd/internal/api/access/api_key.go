@@ -33,6 +33,7 @@ type APIKeyView struct {
 	Owner     string          `json:"owner,omitempty"` // whose rights the key has
 
 	Fingerprint string `json:"fingerprint,omitempty"` // not after a change
+	Version     string `json:"version,omitempty"`     // only in a list
 }
 
 func viewOfAPIKey(k *fsmpb.APIKey, now time.Time) APIKeyView {
@@ -41,7 +42,7 @@ func viewOfAPIKey(k *fsmpb.APIKey, now time.Time) APIKeyView {
 		Created: wire.TimestampOf(k.GetCreatedMs()), CreatedBy: k.GetCreatedBy(),
 		Expires: wire.TimestampOrNull(k.GetExpiresMs()), LastUsed: wire.TimestampOrNull(k.GetLastUsedMs()),
 		Expired: k.GetExpiresMs() != 0 && k.GetExpiresMs() <= now.UnixMilli(), SQS: !k.GetNoSqs(), Owner: k.GetOwner(),
-		Fingerprint: k.GetFingerprint(),
+		Fingerprint: k.GetFingerprint(), Version: k.GetSettingsVersion(),
 	}
 }
 
@@ -128,6 +129,8 @@ type APIKeyChange struct {
 	Can  rightList      `json:"can"`
 	Days decode.Integer `json:"expires_in_days"` // from now on; 0: never
 	SQS  *bool          `json:"sqs,case:strict"` // only false
+
+	IfVersion string `json:"if_version"`
 }
 
 // UpdateAPIKey answers PATCH /v1/auth/api-keys/{id}.
@@ -146,11 +149,14 @@ func (h *Handlers) UpdateAPIKey(ctx context.Context, r *api.Request) (any, error
 	if in.SQS != nil && *in.SQS {
 		return nil, apierror.Invalid("sqs", "be false or left out, because a revoked credential may be stolen. Create another key for SQS clients")
 	}
+	if err := api.CheckVersion(in.IfVersion); err != nil {
+		return nil, err
+	}
 	id, err := apiKeyInPath(r)
 	if err != nil {
 		return nil, err
 	}
-	update := &fsmpb.UpdateAPIKey{Id: id, Can: in.Can, NoSqs: in.SQS != nil}
+	update := &fsmpb.UpdateAPIKey{Id: id, Can: in.Can, NoSqs: in.SQS != nil, IfVersion: in.IfVersion}
 	if in.Days.Given {
 		update.ExpiresInDays = proto.Uint32(uint32(days))
 	}

@@ -51,12 +51,14 @@ type IssuerRule struct {
 type NewIssuer struct {
 	issuerFields
 	ClientSecret *string `json:"client_secret"` // nil: unchanged
+	IfVersion    string  `json:"if_version"`
 }
 
 // IssuerView is the JSON of a trusted issuer without its secret.
 type IssuerView struct {
 	issuerFields
 	Fingerprint string `json:"client_secret_fingerprint,omitempty"`
+	Version     string `json:"version,omitempty"` // only in a list
 }
 
 // IssuerList is the response to GET /v1/auth/issuers.
@@ -68,7 +70,7 @@ func viewOfIssuer(i *fsmpb.Issuer) IssuerView {
 	out := IssuerView{issuerFields: issuerFields{
 		Name: i.GetName(), URL: i.GetUrl(), Audience: i.GetAudience(), NameClaim: i.GetNameClaim(), Kubernetes: i.GetKubernetes(), CA: i.GetCa(),
 		Login: i.GetLogin(), Scopes: i.GetScopes(),
-	}}
+	}, Version: i.GetSettingsVersion()}
 	for _, r := range i.GetRules() {
 		rule := IssuerRule{Claims: map[string]string{}, Can: r.Can}
 		for _, c := range r.Claims {
@@ -112,7 +114,7 @@ func (in *NewIssuer) check() error {
 	case in.Rules == nil || len(in.Rules) > limits.MaxIssuerRules:
 		return apierror.Invalid("rules", "be an array of at most %d objects with claims and can", limits.MaxIssuerRules)
 	}
-	return nil
+	return api.CheckVersion(in.IfVersion)
 }
 
 func (in *IssuerRule) encode(index int) (*fsmpb.IssuerRule, error) {
@@ -147,7 +149,7 @@ func ParseIssuer(body []byte, name string) (*fsmpb.Issuer, error) {
 	}
 	issuer := &fsmpb.Issuer{
 		Name: in.Name, Url: in.URL, Audience: in.Audience, NameClaim: cmp.Or(in.NameClaim, "sub"), Kubernetes: in.Kubernetes, Ca: in.CA,
-		Login: in.Login, Scopes: in.Scopes, ClientSecret: in.ClientSecret,
+		Login: in.Login, Scopes: in.Scopes, ClientSecret: in.ClientSecret, IfVersion: in.IfVersion,
 	}
 	for i := range in.Rules {
 		rule, err := in.Rules[i].encode(i)

@@ -91,6 +91,7 @@ type UserView struct {
 	Username string          `json:"username"`
 	Can      rightList       `json:"can"`
 	Created  *wire.Timestamp `json:"created"` // null: unknown
+	Version  string          `json:"version,omitempty"`
 }
 
 // ListUsers answers GET /v1/auth/users.
@@ -110,14 +111,17 @@ func (h *Handlers) ListUsers(ctx context.Context, r *api.Request) (any, error) {
 	}
 	out := UserList{Users: make([]UserView, 0, len(users))}
 	for _, u := range users {
-		out.Users = append(out.Users, UserView{Username: u.GetName(), Can: u.GetCan(), Created: wire.TimestampOrNull(u.GetCreatedMs())})
+		out.Users = append(out.Users, UserView{
+			Username: u.GetName(), Can: u.GetCan(), Created: wire.TimestampOrNull(u.GetCreatedMs()), Version: u.GetSettingsVersion(),
+		})
 	}
 	return api.PageOf(r, p, out, next), nil
 }
 
 // UserChange is the JSON of PATCH /v1/auth/users/{name}.
 type UserChange struct {
-	Can rightList `json:"can"`
+	Can       rightList `json:"can"`
+	IfVersion string    `json:"if_version"`
 }
 
 // UserRights is the response to PATCH /v1/auth/users/{name}.
@@ -135,12 +139,15 @@ func (h *Handlers) SetRights(ctx context.Context, r *api.Request) (any, error) {
 	if in.Can == nil {
 		return nil, apierror.Invalid("can", "be given: an array with all rights of the user")
 	}
+	if err := api.CheckVersion(in.IfVersion); err != nil {
+		return nil, err
+	}
 	name := r.Param("name")
 	if !decode.IsUserName(name) {
 		return nil, &errcode.Error{Code: errcode.UserNotFound}
 	}
 	result, err := r.Caller.Propose(ctx, &fsmpb.Command{
-		Op: &fsmpb.Command_SetRights{SetRights: &fsmpb.SetRights{Name: name, Can: in.Can}},
+		Op: &fsmpb.Command_SetRights{SetRights: &fsmpb.SetRights{Name: name, Can: in.Can, IfVersion: in.IfVersion}},
 	})
 	if err != nil {
 		return nil, err

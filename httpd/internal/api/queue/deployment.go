@@ -22,6 +22,7 @@ import (
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/setting"
 	"github.com/fastqueue/fastqueue/httpd/internal/api"
 	"github.com/fastqueue/fastqueue/httpd/internal/api/schedule"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
@@ -67,7 +68,7 @@ type stepKey struct {
 }
 
 // Deploy plans and writes until a plan has no step. So of two deployments at once, the one that ends last leaves its whole
-// declaration, and a lost race for a new queue is no error.
+// declaration, and a lost race for a new queue is no error. An update applies only to the version that its plan has read.
 func (h *Handlers) Deploy(ctx context.Context, r *api.Request) (any, error) {
 	d := &deployment{Handlers: h, request: r, unready: map[string]bool{}, rejected: map[stepKey]bool{}, taken: map[string]bool{}}
 	if err := d.decode(); err != nil {
@@ -130,7 +131,7 @@ func (d *deployment) decode() error {
 	}
 	var valid []plan.Queue
 	for _, q := range in.Queues {
-		err := CheckDeclared(&q)
+		err := cmp.Or(CheckDeclared(&q), in.CheckTags(&q))
 		if q.NonblockingTopics != nil {
 			err = apierror.Invalid("nonblocking_topics", "not be given here. Update the queue instead")
 		}
@@ -163,8 +164,10 @@ func jsonOf(value any) []byte {
 	return text
 }
 
-// write carries out steps wave by wave. After an error it begins no further wave.
+// write carries out steps wave by wave. After an error it begins no further wave. That includes a step whose object has changed
+// since the plan, because later steps can depend on it. The next round then plans again.
 func (d *deployment) write(ctx context.Context, steps []plan.Step) error {
+	var chain plan.VersionChain
 	for len(steps) > 0 {
 		n := 1
 		for n < len(steps) && steps[n].Wave == steps[0].Wave {
@@ -175,7 +178,10 @@ func (d *deployment) write(ctx context.Context, steps []plan.Step) error {
 		group.SetLimit(deploymentRequests)
 		for i, step := range steps[:n] {
 			group.Go(func() error {
-				warnings[i], errs[i] = d.carryOut(ctx, step)
+				errs[i] = chain.Do(step, func(fields plan.Fields) (version string, err error) {
+					version, warnings[i], err = d.carryOut(ctx, step, fields)
+					return version, err
+				})
 				return nil
 			})
 		}
@@ -186,7 +192,7 @@ func (d *deployment) write(ctx context.Context, steps []plan.Step) error {
 				failure = err
 			}
 		}
-		if failure != nil {
+		if failure != nil || slices.ContainsFunc(errs, isOutdated) {
 			return failure
 		}
 		steps = steps[n:]
@@ -194,23 +200,28 @@ func (d *deployment) write(ctx context.Context, steps []plan.Step) error {
 	return nil
 }
 
-// carryOut gives a step to the handler of its route, which has all checks of the API.
-func (d *deployment) carryOut(ctx context.Context, step plan.Step) (warning string, err error) {
+func isOutdated(err error) bool { return errcode.Has(err, errcode.SettingsChanged) }
+
+// carryOut gives a step to the handler of its route, which has all checks of the API. It returns the new version of a queue.
+func (d *deployment) carryOut(ctx context.Context, step plan.Step, fields plan.Fields) (version, warning string, err error) {
 	r := &api.Request{
 		HTTP: d.request.HTTP, Ctx: d.request.Ctx, ID: d.request.ID, Caller: d.request.Caller,
-		Queue: step.Name, Params: gin.Params{{Key: "name", Value: step.Name}}, Body: jsonOf(step.Fields),
+		Queue: step.Name, Params: gin.Params{{Key: "name", Value: step.Name}}, Body: jsonOf(fields),
 	}
 	switch {
 	case step.Kind == plan.OfQueue && step.IsNew:
 		_, err = d.CreateQueue(ctx, r)
 	case step.Kind == plan.OfQueue:
-		_, err = d.UpdateQueue(ctx, r)
+		var response any
+		response, err = d.UpdateQueue(ctx, r)
+		view, _ := response.(View)
+		version = view.Version
 	case step.IsNew:
 		_, err = d.Schedules.CreateSchedule(ctx, r)
 	default:
 		_, err = d.Schedules.UpdateSchedule(ctx, r)
 	}
-	return strings.TrimSpace(r.Warning), err
+	return version, strings.TrimSpace(r.Warning), err
 }
 
 // noteResult returns the error of a step if the deployment must end with it.
@@ -226,7 +237,7 @@ func (d *deployment) noteResult(step plan.Step, warning string, err error) error
 			d.notes = append(d.notes, fmt.Sprintf("The %s %s: %s", step.Kind, step.Name, warning))
 		}
 		return nil
-	case errcode.Has(err, errcode.QueueExists): // the next round reads what another caller has created
+	case errcode.Has(err, errcode.QueueExists), isOutdated(err): // the next round reads what another caller has written
 		return nil
 	case errcode.Has(err, errcode.ScheduleExists) && !d.taken[step.Name]: // if it stays unseen, it belongs to a hidden queue
 		d.taken[step.Name] = true
@@ -340,6 +351,7 @@ type clusterReader struct {
 func (d *deployment) read(ctx context.Context) (*plan.Cluster, error) {
 	c := &clusterReader{deployment: d}
 	c.live = plan.Cluster{Queues: map[string]*plan.LiveQueue{}, Hidden: map[string]bool{}, Schedules: map[string]*plan.Schedule{}}
+	c.live.HasRecordField = d.Node.Level() >= setting.RecordLevel
 	for _, read := range []func(context.Context) error{c.readRights, c.readApps, c.readQueues, c.readSchedules} {
 		if err := read(ctx); err != nil {
 			return nil, err
@@ -361,19 +373,27 @@ func (c *clusterReader) readApps(ctx context.Context) error {
 		if c.declared.Mode == plan.Send { // a sender needs no undeclared queues, so it spares the leader a scan of all
 			page.Prefix = plan.Prefix(app)
 		}
-		for more := true; more; {
-			result, err := c.request.Caller.Read(ctx, &fsmpb.Query{Op: &fsmpb.Query_ListQueues{ListQueues: page}})
-			if err != nil {
+		if err := c.readList(ctx, page); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// readList reads all pages of a list of queues.
+func (c *clusterReader) readList(ctx context.Context, page *fsmpb.ListQueues) error {
+	for more := true; more; {
+		result, err := c.request.Caller.Read(ctx, &fsmpb.Query{Op: &fsmpb.Query_ListQueues{ListQueues: page}})
+		if err != nil {
+			return err
+		}
+		for _, q := range result.GetQueues().GetQueues() {
+			page.After = q.GetName()
+			if err := c.addQueue(q); err != nil {
 				return err
 			}
-			for _, q := range result.GetQueues().GetQueues() {
-				page.After = q.GetName()
-				if err := c.addQueue(q); err != nil {
-					return err
-				}
-			}
-			more = result.GetQueues().GetMore()
 		}
+		more = result.GetQueues().GetMore()
 	}
 	return nil
 }
@@ -475,6 +495,7 @@ func (c *clusterReader) addSchedule(s *fsmpb.Schedule) error {
 	defer c.mu.Unlock()
 	c.live.Schedules[view.Name] = &plan.Schedule{
 		Name: view.Name, Queue: view.Queue, Cron: view.Cron, TimeZone: view.TimeZone, Message: jsonOf(view.Message), Paused: view.Paused,
+		Version: view.Version,
 	}
 	return err
 }

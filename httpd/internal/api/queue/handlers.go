@@ -20,6 +20,7 @@ type Handlers struct {
 // Node is what the handlers need of a cluster member. httpd.Node describes the methods.
 type Node interface {
 	Now() time.Time
+	Level() uint32
 	Cluster() cluster.View
 	History() *history.History
 	Workers(ctx context.Context, queue, after string, limit uint32) cluster.WorkerList

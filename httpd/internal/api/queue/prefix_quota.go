@@ -25,6 +25,7 @@ type QuotaView struct {
 	FinishedBytes int64  `json:"finished_bytes"`
 	Objects       int64  `json:"objects"`
 	Trimming      bool   `json:"trimming,omitzero"`
+	Version       string `json:"version,omitempty"` // only in a list
 }
 
 func viewOfQuota(q *fsmpb.QuotaInfo) QuotaView {
@@ -32,7 +33,7 @@ func viewOfQuota(q *fsmpb.QuotaInfo) QuotaView {
 	return QuotaView{
 		Prefix: q.GetPrefix(), MaxBytes: q.GetMaxBytes(), MaxObjects: q.GetMaxObjects(), Full: q.GetFull(),
 		Bytes: open + finished, OpenBytes: open, FinishedBytes: finished, Objects: q.GetObjects(),
-		Trimming: q.GetTrimming(),
+		Trimming: q.GetTrimming(), Version: q.GetSettingsVersion(),
 	}
 }
 
@@ -65,6 +66,7 @@ type QuotaChange struct {
 	MaxBytes   decode.Integer `json:"max_bytes"`
 	MaxObjects decode.Integer `json:"max_objects"`
 	Full       *bool          `json:"full"`
+	IfVersion  string         `json:"if_version"`
 }
 
 // quotaLimit returns nil for a limit that the request leaves out.
@@ -96,7 +98,10 @@ func (h *Handlers) PutQuota(ctx context.Context, r *api.Request) (_ any, err err
 	if err := decode.Strict(r.Body, &in); err != nil {
 		return nil, err
 	}
-	put := &fsmpb.PutQuota{Prefix: r.Param("prefix"), Full: in.Full}
+	if err := api.CheckVersion(in.IfVersion); err != nil {
+		return nil, err
+	}
+	put := &fsmpb.PutQuota{Prefix: r.Param("prefix"), Full: in.Full, IfVersion: in.IfVersion}
 	if err := CheckQuotaPrefix(put.Prefix); err != nil {
 		return nil, err
 	}

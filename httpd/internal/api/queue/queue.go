@@ -12,6 +12,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/access"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/query"
+	"github.com/fastqueue/fastqueue/fsm/versions"
 	"github.com/fastqueue/fastqueue/httpd/internal/api"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
@@ -24,6 +25,8 @@ type View struct {
 	MessageCount      uint64 `json:"message_count"` // in all states
 	MaxLength         uint64 `json:"max_length"`
 	VisibilityTimeout uint32 `json:"visibility_timeout"` // seconds
+
+	Version string `json:"version,omitempty"` // only after an update that names one
 }
 
 func viewOf(q *fsmpb.QueueInfo) View {
@@ -69,6 +72,12 @@ func (d Details) Object() Object {
 	o = append(o, Member{"bytes", q.GetOpenBytes() + q.GetFinishedBytes()}, Member{"finished_bytes", q.GetFinishedBytes()})
 	o = append(o, Member{"stalled", q.GetStalled()}, Member{"held_back", q.GetHeldBack()}, Member{"demand", d.demand})
 	o = append(o, Member{"schedules", q.GetSchedules()})
+	if q.GetSettingsVersion() != "" {
+		o = append(o, Member{"version", q.SettingsVersion})
+	}
+	if record := q.GetSettings().GetDeployRecord(); len(record) > 0 {
+		o = append(o, Member{"deploy_record", tags(record)})
+	}
 	if q.GetKeyless() {
 		o = append(o, Member{"keyless", true})
 	}
@@ -240,8 +249,13 @@ func (h *Handlers) UpdateQueue(ctx context.Context, r *api.Request) (any, error)
 	if err == nil && oldLimiter != "" && oldLimiter != *in.limitedBy {
 		warnOfLeaving(ctx, r, oldLimiter)
 	}
-	warnOfSettings(r, result.GetQueue())
-	return viewOf(result.GetQueue()), err
+	q := result.GetQueue()
+	warnOfSettings(r, q)
+	view := viewOf(q)
+	if update.IfVersion != "" { // other responses have only the fields of the original API
+		view.Version = versions.OfQueue(q.GetSettings(), q.GetTopics())
+	}
+	return view, err
 }
 
 // DeleteQueue answers DELETE /v1/queues/{name}.

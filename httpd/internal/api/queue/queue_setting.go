@@ -150,13 +150,14 @@ type Change struct {
 	removeTags, removeSubscribers, nonblockingTopics decode.BoundedList[string]
 	liftPauses                                       bool
 	deleteUpTo                                       decode.Integer
+	ifVersion                                        string
 }
 
 // Object returns the members of the JSON.
 func (q *Change) Object() Object {
 	return append(q.queueSettings.object(), Member{"remove_tags", &q.removeTags}, Member{"remove_subscribers", &q.removeSubscribers},
 		Member{"nonblocking_topics", &q.nonblockingTopics}, Member{"lift_pauses", &q.liftPauses},
-		Member{"delete_up_to", &q.deleteUpTo})
+		Member{"delete_up_to", &q.deleteUpTo}, Member{"if_version", &q.ifVersion})
 }
 
 // update returns the command for a change, without the name of the queue.
@@ -173,7 +174,10 @@ func (q *Change) update() (*fsmpb.UpdateQueue, error) {
 	}
 	u := &fsmpb.UpdateQueue{DeadLetterQueue: q.deadLetterQueue, Tags: q.tags, RemoveTags: q.removeTags, SqsAttributes: q.sqsAttributes}
 	u.Topics, u.RemoveSubscribers, u.OnDead = q.topicList(), q.removeSubscribers, q.onDead
-	u.LimitedBy, u.Labels = q.limitedBy, q.labelList()
+	u.LimitedBy, u.Labels, u.IfVersion = q.limitedBy, q.labelList(), q.ifVersion
+	if err := api.CheckVersion(q.ifVersion); err != nil {
+		return nil, err
+	}
 	if err := checkQueueNames("remove_subscribers", u.RemoveSubscribers); err != nil {
 		return nil, err
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/limits"
+	"github.com/fastqueue/fastqueue/fsm/setting"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 	"github.com/fastqueue/fastqueue/internal/input"
@@ -21,15 +22,18 @@ type tags []*fsmpb.Tag
 func (l *tags) UnmarshalJSONFrom(d *jsontext.Decoder) error {
 	*l = nil
 	field := d.StackPointer()
+	recordEntries := 0
 	err := decode.ReadObject(d, func() error {
-		if len(*l) == limits.MaxTags {
-			return &decode.FieldError{Field: field, Allowed: fmt.Sprintf("have at most %d elements", limits.MaxTags)}
-		}
 		name, err := d.ReadToken()
 		if err != nil {
 			return err
 		}
 		t := &fsmpb.Tag{Name: name.String()}
+		if setting.IsRecordEntry(t.Name) && recordEntries < limits.MaxRecordEntries {
+			recordEntries++
+		} else if len(*l)-recordEntries == limits.MaxTags {
+			return &decode.FieldError{Field: field, Allowed: fmt.Sprintf("have at most %d elements", limits.MaxTags)}
+		}
 		if d.PeekKind() != '"' {
 			if err := d.SkipValue(); err != nil {
 				return err

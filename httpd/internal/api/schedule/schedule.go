@@ -36,6 +36,12 @@ type NewSchedule struct {
 	Fields
 }
 
+// Change is the JSON of PATCH /v1/schedules/{name}.
+type Change struct {
+	Fields
+	IfVersion string `json:"if_version"`
+}
+
 // put adds the given fields to a schedule, checks the result and computes its next time after now.
 func (in *Fields) put(to *fsmpb.Schedule, now time.Time) error {
 	if err := in.putTimes(to); err != nil {
@@ -113,6 +119,7 @@ type View struct {
 	DuplicateOf string          `json:"duplicate_of,omitempty"` // ID of the message that had the key at the last time
 	Created     wire.Timestamp  `json:"created"`
 	CreatedBy   string          `json:"created_by"`
+	Version     string          `json:"version,omitempty"` // not after a change
 }
 
 // messageView is the JSON of a message that will be sent, with the fields of the request.
@@ -141,6 +148,7 @@ func ViewOf(s *fsmpb.Schedule) (View, error) {
 			IfExists: wire.IfExistsNames[s.GetMessage().GetIfExists()],
 		},
 		Last: wire.TimestampOrNull(s.GetLastMs()), Created: wire.TimestampOf(s.GetCreatedMs()), CreatedBy: s.GetCreatedBy(),
+		Version: s.GetSettingsVersion(),
 	}
 	out.Error, _, _ = strings.Cut(s.GetError(), ".")
 	if n := s.GetDuplicateOf(); n != 0 {
@@ -263,10 +271,13 @@ func Read(ctx context.Context, read api.Reader, name string) (*fsmpb.Schedule, e
 }
 
 // UpdateSchedule changes only the fields in the request. It starts again if another request has changed the schedule in the
-// meantime.
+// meantime, unless the request names a version.
 func (h *Handlers) UpdateSchedule(ctx context.Context, r *api.Request) (any, error) {
-	var in Fields
+	var in Change
 	if err := decode.Strict(r.Body, &in); err != nil {
+		return nil, err
+	}
+	if err := api.CheckVersion(in.IfVersion); err != nil {
 		return nil, err
 	}
 	// Check the request before reading the schedule, so that an invalid field gives the same error for every schedule.
@@ -290,9 +301,9 @@ func (h *Handlers) UpdateSchedule(ctx context.Context, r *api.Request) (any, err
 		if err := cron.CheckNewZone(schedule.TimeZone); err != nil && schedule.TimeZone != storedZone {
 			return nil, invalidTimes(err)
 		}
-		update := &fsmpb.UpdateSchedule{Schedule: schedule}
+		update := &fsmpb.UpdateSchedule{Schedule: schedule, IfVersion: cmp.Or(in.IfVersion, schedule.SettingsVersion)}
 		result, err := r.Caller.Propose(ctx, &fsmpb.Command{Op: &fsmpb.Command_UpdateSchedule{UpdateSchedule: update}})
-		if errcode.Has(err, errcode.ScheduleChanged) {
+		if errcode.Has(err, errcode.ScheduleChanged) || errcode.Has(err, errcode.SettingsChanged) && in.IfVersion == "" {
 			continue
 		}
 		if err != nil {

@@ -165,3 +165,7 @@ class QueueUpdate(QueueSettings, total=False):
     """How many waiting jobs this update may delete. An update fails with their number if its
     `retention` would delete more, or if it clears `on_dead` while more notices wait. From 0 to
     1,000,000,000,000. Only an update takes it. Default: 0."""
+    if_version: str
+    """The version in the details of the queue. If another request has changed its settings since
+    you read them, nothing changes, and the update fails with the code settings_changed. Only an
+    update takes it. Default: none."""

@@ -151,9 +151,14 @@ class Bus:
         api, topic = queue._api, self.topic(exchange).name
 
         def add() -> None:
-            if topic not in (topics := _cluster.details(queue, {}, _cluster.connect_deadline()).get("topics") or []):
+            while True:
+                details = _cluster.details(queue, {}, _cluster.connect_deadline())
+                topics = details.get("topics") or []
+                if topic in topics:
+                    return
                 api.run(create(api, topic, {"topic": True}))
-                api.run(api.request("PATCH", f"/v1/queues/{queue.name}", {"topics": [*topics, topic]}))
+                if _cluster.update(queue, details, {"topics": [*topics, topic]}):
+                    return
 
         self.postponed.do_or_add(queue.name, lambda: self.attempt(add), exchange)
 

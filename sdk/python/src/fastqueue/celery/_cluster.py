@@ -225,6 +225,18 @@ def details(queue: Queue[str, str], settings: QueueSettings, deadline: float = m
     return queue.details()
 
 
+def update(queue: Queue[str, str], read: dict[str, Any], fields: dict[str, Any]) -> bool:
+    """Makes a change that depends on the details in `read`. Returns False if they are outdated, so that the caller reads them again."""
+    condition = {"if_version": read["version"]} if "version" in read else {}
+    try:
+        queue._api.run(queue._api.request("PATCH", f"/v1/queues/{queue.name}", fields | condition))
+    except FastQueueError as error:
+        if error.code != "settings_changed":
+            raise
+        return False
+    return True
+
+
 def send(queue: Queue[str, str], entry: dict[str, Any], settings: QueueSettings) -> bool:
     """Returns False if the key of the message is taken."""
     return not store(queue, entry, settings).duplicate

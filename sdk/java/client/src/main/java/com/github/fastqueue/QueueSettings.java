@@ -322,6 +322,15 @@ public final class QueueSettings {
   }
 
   /**
+   * The version in the details of the queue. If another request has changed its settings since you
+   * read them, nothing changes, and the update fails with the code settings_changed. Only an update
+   * takes it. Default: none.
+   */
+  public QueueSettings ifVersion(String text) {
+    return put("if_version", text);
+  }
+
+  /**
    * Whether the queue stores nothing, and applies its limits to all queues together that name it in
    * {@link #limitedBy}. Only {@link #maxLeased}, {@link #maxLeasedPerGroup}, {@link #maxPerSecond},
    * {@link #maxPerPeriod}, {@link #maxPerPeriodPerGroup}, {@link #ratePeriod}, {@link #paused} and
