@@ -290,6 +290,35 @@ func TestSyncRefusesARenameThatLosesEvents(t *testing.T) {
 	}
 }
 
+func TestSyncRefusesARenameThatLosesTheEventsOfOthers(t *testing.T) {
+	paid, settled := jobType("paid", `,"topic":true`), jobType("settled", `,"topic":true`)
+	for _, newAPI := range []func(*testing.T) *testAPI{newStateAPI, newUpgradingAPI} {
+		for _, before := range []string{"plan", "send", "work"} { // new programs can start before the sync
+			a := newAPI(t)
+			a.deploy("sync", "", paid)
+			a.must("POST", "/v1/queues", `{"name":"billing.bill","topics":["shop.paid"]}`)
+			a.deploy(before, `,"needs":["shop.settled"]`, settled)
+			key := a.must("POST", "/v1/auth/api-keys", `{"name":"shop","can":["manage shop.*"]}`).text("key") // it cannot see the subscriber
+			a.as(key, func() {
+				a.rejectsWith(a.do("POST", deploymentsPath, declarations("sync", "", settled)), 409, confirmationNeeded,
+					"adds the topic shop.settled, and no longer has shop.paid")
+			})
+			a.deploy("sync", "", paid, settled)
+			a.notes(a.deploy("sync", "", settled), "no longer has the topic shop.paid")
+			a.deploy("sync", "", settled, jobType("later", `,"topic":true`)) // an earlier sync has abandoned it
+			a.must("DELETE", "/v1/queues/billing.bill", "")
+			a.lists(a.deploy("sync", "", settled), "notes")
+		}
+	}
+
+	a := newStateAPI(t)
+	a.deploy("sync", "", paid)
+	a.deploy("sync", "", settled) // nobody subscribes
+	a.must("POST", "/v1/queues", `{"name":"billing.bill","topics":["shop.settled"]}`)
+	a.must("POST", deploymentsPath, `{"mode":"sync","queues":[{"name":"shop.shipped","app":"shop/go","topic":true}]}`) // another part of the App
+	a.notes(a.deploy("prune", "", paid), "no longer has the topic shop.settled")
+}
+
 func TestSyncRefusesARenameThatLiftsALimit(t *testing.T) {
 	limiter := func(name string) string {
 		return jobType(name, `,"limiter":true,"max_per_period":9,"rate_period":86400`)

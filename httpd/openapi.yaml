@@ -1134,6 +1134,7 @@ paths:
             - `queue_exists`: A queue is of another kind, belongs to a self-registered user, or lacks a subscription in the mode `create`.
             - `schedule_exists`: A schedule of another queue has this name.
             - `confirmation_needed`: A setting would delete waiting jobs. Or a `sync` would add one job type, and abandon another that has open jobs.
+              The same holds for a topic to which other programs subscribe.
             - `limit_reached`: The cluster or a quota has no room for another queue, subscription or schedule.
           content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
         '507': {$ref: '#/components/responses/DiskLow'}

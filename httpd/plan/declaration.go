@@ -68,7 +68,8 @@ type LiveQueue struct {
 	Dead         int64             `json:"dead"`
 	Schedules    int64             `json:"schedules"` // of customers
 	NeededBy     struct {
-		Schedules int64 `json:"schedules"`
+		Schedules   int64 `json:"schedules"`
+		Subscribers int64 `json:"subscribers"`
 	} `json:"needed_by"`
 }
 
@@ -171,6 +172,8 @@ func (q *Queue) defaults() string {
 }
 
 func (q *Queue) isJobType() bool { return q.App != "" && !q.on("topic") && !q.on("limiter") }
+
+func (q *Queue) isOwnTopic() bool { return q.on("topic") && q.isOfItsApp(q.Name) }
 
 // isOfItsApp reports whether a queue has the name that the App of q gives its own queues.
 func (q *Queue) isOfItsApp(name string) bool {

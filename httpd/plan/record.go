@@ -36,6 +36,10 @@ const (
 // AppTag is the tag that names the App of a job type.
 const AppTag = appTag
 
+// TopicTag returns the tag of the topics that an App declares. Its parts in several languages can share a topic.
+// The value is empty, or removed while other programs still subscribe to a topic that the App no longer declares.
+func TopicTag(app string) string { return settingTag + "topic_of." + app }
+
 // withRecordsAsTags returns a copy in which the record of each queue is among its tags, as it is in requests.
 func withRecordsAsTags(c *Cluster) *Cluster {
 	merged := *c
@@ -64,6 +68,9 @@ func (q *Queue) record(after Fields) map[string]string {
 	}
 	if len(q.Topics) > 0 && !q.isWhole() {
 		tags[topicsTag] = ""
+	}
+	if q.isOwnTopic() {
+		tags[TopicTag(q.App)] = ""
 	}
 	return tags
 }

@@ -44,6 +44,13 @@ func (p *planner) undeclared() {
 		if apps[q.Tags[appTag]] && !isHandled {
 			p.abandon(q, running[name])
 		}
+		if declared == nil && q.on("topic") && q.Refusal == "" && p.IsSync() {
+			for _, app := range slices.Sorted(maps.Keys(apps)) {
+				if q.hasTag(TopicTag(app)) {
+					p.abandonTopic(q, app)
+				}
+			}
+		}
 	}
 }
 
@@ -93,6 +100,45 @@ func (p *planner) addedJobType(app string) string {
 	for _, q := range p.Queues {
 		have := p.cluster.Queues[q.Name]
 		if q.App == app && q.isJobType() && (have == nil || !have.hasTag(appTag) || have.Tags[stateTag] == created || have.Tags[stateTag] == removed) {
+			return q.Name
+		}
+	}
+	return ""
+}
+
+// abandonTopic refuses to exchange a topic of an App for a new one while the queues of other programs subscribe to it. Those of the
+// App itself have their own check in refuseRenamedTopic.
+func (p *planner) abandonTopic(topic *LiveQueue, app string) {
+	others := topic.NeededBy.Subscribers // also counts the queues that the caller cannot see
+	for _, q := range p.cluster.Queues {
+		if q.Tags[appTag] == app && q.number("delete_when_idle") == 0 && slices.Contains(q.Topics, topic.Name) {
+			others--
+		}
+	}
+	u := newUpdate(topic)
+	if others <= 0 {
+		u.untag(TopicTag(app))
+		p.addUpdate(u, lastWave, false)
+		return
+	}
+	if added := p.addedTopic(app); added != "" && topic.Tags[TopicTag(app)] != removed && p.Mode != Prune {
+		p.refuse(added, "name", apierror.CodeStrandsJobs, "the code adds the topic %s, and no longer has %s, whose subscribers in "+
+			"other programs (%d) would miss the events. Keep that name, or declare both topics until those programs subscribe to the "+
+			"new one. To leave them without events, run this with prune", added, topic.Name, others)
+	}
+	if !slices.Contains(p.Remote, topic.Name) {
+		p.note("The code no longer has the topic %s, which still has subscribers in other programs (%d).", topic.Name, others)
+	}
+	u.tag(TopicTag(app), removed)
+	p.addUpdate(u, lastWave, false)
+}
+
+// addedTopic returns a topic of an App that the last sync did not have, or nothing.
+func (p *planner) addedTopic(app string) string {
+	for _, q := range p.Queues {
+		have := p.cluster.Queues[q.Name]
+		wasSynced := have != nil && have.hasTag(TopicTag(app)) && have.Tags[TopicTag(app)] != removed && have.Tags[stateTag] != created
+		if q.App == app && q.isOwnTopic() && !wasSynced {
 			return q.Name
 		}
 	}

@@ -366,7 +366,7 @@ func (c *clusterReader) readRights(ctx context.Context) error {
 	return err
 }
 
-// readApps reads most queues of an App with one query.
+// readApps reads most queues of an App with one query. A sync also needs the topics that the App has declared before.
 func (c *clusterReader) readApps(ctx context.Context) error {
 	for _, app := range c.declared.Apps() {
 		page := &fsmpb.ListQueues{Tag: &fsmpb.Tag{Name: plan.AppTag, Value: app}, Details: true, Limit: api.MaxPage}
@@ -375,6 +375,12 @@ func (c *clusterReader) readApps(ctx context.Context) error {
 		}
 		if err := c.readList(ctx, page); err != nil {
 			return err
+		}
+		if c.declared.IsSync() {
+			topics := &fsmpb.ListQueues{Prefix: plan.Prefix(app), Tag: &fsmpb.Tag{Name: plan.TopicTag(app)}, Details: true, Limit: api.MaxPage}
+			if err := c.readList(ctx, topics); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
