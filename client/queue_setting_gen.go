@@ -182,7 +182,8 @@ type QueueSettings struct {
 	MaxFinished int64 `json:"max_finished,omitzero"`
 	// Whether dead letters that arrive in this queue begin with their first attempt. Otherwise
 	// their earlier attempts count towards MaxAttempts here. They keep their failures. Set it on
-	// the dead-letter queue, not on the queue in which they die. Default: false.
+	// the dead-letter queue, not on the queue in which they die. The job types of an App always
+	// give fresh attempts. Default: false.
 	FreshAttempts bool `json:"fresh_attempts,omitzero"`
 	// Whether the queue stores nothing, and gives a copy of each message to each queue that has it
 	// in Topics. Only FIFO, MaxMessageBytes, Tags and the settings for deduplication can then
@@ -314,7 +315,8 @@ type QueueUpdate struct {
 	MaxFinished *int64 `json:"max_finished,omitzero"`
 	// Whether dead letters that arrive in this queue begin with their first attempt. Otherwise
 	// their earlier attempts count towards MaxAttempts here. They keep their failures. Set it on
-	// the dead-letter queue, not on the queue in which they die.
+	// the dead-letter queue, not on the queue in which they die. The job types of an App always
+	// give fresh attempts.
 	FreshAttempts *bool `json:"fresh_attempts,omitzero"`
 	// Up to 100 existing topics, of whose later messages the queue gets copies. A new subscription
 	// needs the receive permission on its topic. If the caller also has manage on the topic and the

@@ -214,7 +214,8 @@ func (m *model) settle(from, to *modelQueue, x *modelMessage, died bool, wait in
 	if died || from != to {
 		m.leaveKey(from, x, from == to)
 	}
-	if died && from != to && to.settings.FreshAttempts != 0 {
+	isJobType := m.level >= 8 && slices.ContainsFunc(to.settings.Tags, isAppTag)
+	if died && from != to && (to.settings.FreshAttempts != 0 || isJobType) {
 		x.attempts, x.firstMS = 0, 0
 	}
 	m.changeMemberships(x, func() {

@@ -3356,7 +3356,8 @@ components:
       description: >-
         Whether dead letters that arrive in this queue begin with their first attempt. Otherwise
         their earlier attempts count towards `max_attempts` here. They keep their failures. Set it
-        on the dead-letter queue, not on the queue in which they die. The default is false.
+        on the dead-letter queue, not on the queue in which they die. The job types of an App always
+        give fresh attempts. The default is false.
     Tags:
       type: object
       maxProperties: 50
@@ -3710,7 +3711,8 @@ components:
           description: >-
             Whether dead letters that arrive in this queue begin with their first attempt. Otherwise
             their earlier attempts count towards `max_attempts` here. They keep their failures. Set
-            it on the dead-letter queue, not on the queue in which they die.
+            it on the dead-letter queue, not on the queue in which they die. The job types of an App
+            always give fresh attempts.
         topic:
           type: boolean
           description: >-

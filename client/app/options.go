@@ -48,7 +48,7 @@ type Options[In any] struct {
 	MaxSchedules int `queue:"max_schedules"`
 
 	// DeadLetterQueue is the full name of the queue to which dead jobs move, such as Refund.Queue().
-	// It excludes OnDead. Give that queue FreshAttempts, or the earlier attempts count there.
+	// It excludes OnDead. If that queue is a job type, its attempts begin anew.
 	DeadLetterQueue string `queue:"dead_letter_queue" for:"job"`
 	FreshAttempts   bool   `queue:"fresh_attempts"`
 

@@ -49,6 +49,16 @@ func RaisesMaxRetryDelay(before *fsmpb.QueueSettings, update *fsmpb.UpdateQueue)
 // AppTag is the tag that names the App and the language that declare a job type.
 const AppTag = "fastqueue.app"
 
+// freshAttemptsLevel is the first level at which every job type of an App gives fresh attempts.
+const freshAttemptsLevel = 8
+
+// GivesFreshAttempts reports whether dead letters begin with their first attempt in a queue. They always do in a job type, whose
+// max_attempts is meant for its own handler.
+func GivesFreshAttempts(s *fsmpb.QueueSettings, level uint32) bool {
+	isJobType := slices.ContainsFunc(s.GetTags(), func(t *fsmpb.Tag) bool { return t.GetName() == AppTag })
+	return s.GetFreshAttempts() != 0 || isJobType && level >= freshAttemptsLevel
+}
+
 // ByName returns a function that looks up the numbers and switches of a queue.
 func ByName(settings *fsmpb.QueueSettings) func(name string) int64 {
 	return func(name string) int64 { return Named(name).Of(settings) }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/setting"
 )
 
 // keptFailures is the number of failures that the cluster keeps of a job.
@@ -80,7 +81,7 @@ func (m *message) death(note *message, maxAttempts int) *death {
 		}
 		return &death{failure: -1, Attempts: int(note.Attempts), Reason: note.Reason()}
 	}
-	if m.Queue.Settings.GetFreshAttempts() != 0 && earlier > 0 {
+	if setting.GivesFreshAttempts(m.Queue.Settings, m.Queue.level) && earlier > 0 {
 		if len(m.Failures) == keptFailures {
 			return at(earlier-1, 0)
 		}

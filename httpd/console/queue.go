@@ -17,6 +17,7 @@ import (
 // queue is a queue with what happened in it lately, or the sum of several queues.
 type queue struct {
 	*fsmpb.QueueInfo
+	level uint32 // of the cluster
 	page  *page
 	names []string
 
@@ -121,7 +122,7 @@ func (p *page) listQueues(withTemporary bool) (queues []*queue, err error) {
 }
 
 func (p *page) newQueue(info *fsmpb.QueueInfo) *queue {
-	q := &queue{QueueInfo: info, page: p, names: []string{info.Name}, Idle: info.GetLongPolls(), FullQuota: p.fullQuotaOf(info.Name)}
+	q := &queue{QueueInfo: info, page: p, level: p.Cluster.Level, names: []string{info.Name}, Idle: info.GetLongPolls(), FullQuota: p.fullQuotaOf(info.Name)}
 	recent := samples(p.Node.History().SamplesIn(p.lastMinutes[:], p.Now, len(p.lastMinutes), info.Name))
 	in, seconds := recent.lastMinute(sent)
 	out, _ := recent.lastMinute(deleted)

@@ -257,7 +257,8 @@ settings:
     value: {type: switch}
     doc: Whether dead letters that arrive in this queue begin with their first attempt. Otherwise
       their earlier attempts count towards `max_attempts` here. They keep their failures. Set it on
-      the dead-letter queue, not on the queue in which they die.
+      the dead-letter queue, not on the queue in which they die. The job types of an App always give
+      fresh attempts.
     flag: let dead letters that arrive in this queue begin with their first attempt
     label: Fresh attempts
     hint: Dead letters that arrive here from other queues begin with their first attempt.

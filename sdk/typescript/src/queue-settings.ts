@@ -37,7 +37,8 @@ export interface QueueSettings {
   /**
    * Whether dead letters that arrive in this queue begin with their first attempt. Otherwise their
    * earlier attempts count towards `maxAttempts` here. They keep their failures. Set it on the
-   * dead-letter queue, not on the queue in which they die. Default: false.
+   * dead-letter queue, not on the queue in which they die. The job types of an App always give
+   * fresh attempts. Default: false.
    */
   freshAttempts?: boolean;
   /**

@@ -36,7 +36,8 @@ class QueueSettings(TypedDict, total=False):
     fresh_attempts: bool
     """Whether dead letters that arrive in this queue begin with their first attempt. Otherwise
     their earlier attempts count towards `max_attempts` here. They keep their failures. Set it on
-    the dead-letter queue, not on the queue in which they die. Default: False."""
+    the dead-letter queue, not on the queue in which they die. The job types of an App always give
+    fresh attempts. Default: False."""
     delay: int | timedelta
     """The time until a new job without its own delay is ready. It must be shorter than `retention`.
     From 0 to 900 seconds (15 minutes). Default: 0."""

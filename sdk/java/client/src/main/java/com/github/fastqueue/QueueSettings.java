@@ -74,7 +74,8 @@ public final class QueueSettings {
   /**
    * Whether dead letters that arrive in this queue begin with their first attempt. Otherwise their
    * earlier attempts count towards {@link #maxAttempts} here. They keep their failures. Set it on
-   * the dead-letter queue, not on the queue in which they die. Default: false.
+   * the dead-letter queue, not on the queue in which they die. The job types of an App always give
+   * fresh attempts. Default: false.
    */
   public QueueSettings freshAttempts(boolean isOn) {
     return put("fresh_attempts", isOn);
