@@ -27,7 +27,7 @@ func TestConsoleTellsKeysApart(t *testing.T) {
 	for _, key := range []reply{old, next} {
 		press("revoke-key", key, "This is the key "+key.text("hint")+"…, ID "+key.text("id"))
 	}
-	press("renew-key", old, `name="days" type="number" value="0"`)
+	press("renew-key", old, `name="days" type="number" value="90"`)
 	press("renew-key", next, `name="days" type="number" value="365"`)
 	v.open("/console/access", "do=delete-user&name=admin", 200, "mailer (ID "+old.text("id")+") and mailer (ID "+next.text("id")+")")
 }

@@ -122,12 +122,12 @@ func TestConsoleCommandsDoNotTakeAScheduleIDForAFlag(t *testing.T) {
 func TestConsoleChangesLabels(t *testing.T) {
 	a := newCustomerAPI(t)
 	v := a.browserOfAda("manage *")
-	const page, save = "/console/queue/settings?name=q", "do=update-queue&confirmed=yes&was.labels=group,order&labels="
+	const page, save = "/console/queue/settings?name=q", "do=update-queue&confirmed=yes&labels="
 	v.open(page, "", 200, `name="labels" value="group,order"`)
-	v.open(page, save+"region,+order&was.max_schedules=100&max_schedules=7", 303, page)
+	v.open(page, save+"region,+order&was.labels=group,order&was.max_schedules=100&max_schedules=7", 303, page)
 	a.shows(a.do("GET", "/v1/queues/q", ""), `{"labels":["order","region"],"max_schedules":7}`)
-	v.open(page, save+"a,b,c,d,e", 400, "at most 4 names")
-	v.open(page, save, 303, page)
+	v.open(page, save+"a,b,c,d,e&was.labels=order,region", 400, "at most 4 names")
+	v.open(page, save+"&was.labels=order,region", 303, page)
 	a.wantIn("GET", "/v1/queues/q", "", 200, `"labels":[]`)
 }
 

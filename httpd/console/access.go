@@ -4,8 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"net/http"
+	"slices"
+	"strconv"
 	"strings"
+	"time"
 
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/rights"
 )
@@ -71,9 +75,12 @@ func (p *page) Rights(can []*fsmpb.Right) string {
 	return strings.Join(texts, ", ")
 }
 
-// askRights returns an error for an empty field, because the API would then grant its default rights.
-func (a *action) askRights() (can []string, err error) {
-	text := a.ask(field{Name: "can", Label: "Can", Hint: "For example: send orders.*, receive emails. The verbs are look, send, receive and manage."})
+var rightsField = field{Name: "can", Label: "Can", Hint: "For example: send orders.*, receive emails. The verbs are look, send, receive and manage."}
+
+func (a *action) askRights() (can []string, err error) { return splitRights(a.ask(rightsField)) }
+
+// splitRights returns an error for an empty field, because the API would then grant its default rights.
+func splitRights(text string) (can []string, err error) {
 	for right := range strings.SplitSeq(text, ",") {
 		if right = strings.TrimSpace(right); right != "" {
 			can = append(can, right)
@@ -85,14 +92,6 @@ func (a *action) askRights() (can []string, err error) {
 	return can, nil
 }
 
-// KeyDays is the number of days that "Renew" offers. It never shortens the life of a key.
-func (p *page) KeyDays(k *fsmpb.APIKey) string {
-	if k.ExpiresMs == 0 {
-		return "0"
-	}
-	return fmt.Sprint(max(90, int((p.Until(k.ExpiresMs)+day-1)/day)))
-}
-
 // KeyOrigin tells keys with the same name apart.
 func (p *page) KeyOrigin(k *fsmpb.APIKey) string {
 	return fmt.Sprintf("%s…, ID %d, created %s by %s", k.Hint, k.Id, p.Time(k.CreatedMs).Format("2 Jan 2006 15:04"), k.CreatedBy)
@@ -101,9 +100,9 @@ func (p *page) KeyOrigin(k *fsmpb.APIKey) string {
 // nameKey adds to a dialog which key it is about.
 func (a *action) nameKey() { a.Text += " This is the key " + a.in.Get("origin") + "." }
 
-func (a *action) askDays() string {
-	return a.ask(field{Name: "days", Label: "Expires after days", Type: "number", Value: "90", Hint: "0 means never."})
-}
+const defaultKeyDays = 90
+
+var daysField = field{Name: "days", Label: "Expires after days", Type: "number", Value: strconv.Itoa(defaultKeyDays), Hint: "0 means never."}
 
 var sqsField = field{Name: "sqs", Label: "Amazon SQS", Value: "no", Choices: []pair{
 	{"no", "Only for the API of FastQueue"}, {"yes", "Also for SQS clients. Disks and backups then contain its secret"},
@@ -114,7 +113,7 @@ func createKey(a *action) error {
 	name := a.ask(field{Name: "name", Label: "Name"})
 	can, err := a.askRights()
 	body, command := object{"name": name, "can": can}, append([]string{"auth", "api-key", "create", name}, each("--can", can)...)
-	if days := a.askDays(); days != "0" {
+	if days := a.ask(daysField); days != "0" {
 		body["expires_in_days"], command = integer(days), append(command, "--expires-in-days", days)
 	}
 	if a.ask(sqsField) == "yes" {
@@ -130,26 +129,62 @@ func createKey(a *action) error {
 	return err
 }
 
-func renewKey(a *action) error {
-	defer a.nameKey()
-	id, name, days := a.in.Get("key"), a.in.Get("name"), a.askDays()
-	a.Title, a.Text, a.Button, a.done.Text = "Renew the key "+name+"?", "The key stays the same, and the days count from now.", "Renew "+name, name+" is renewed"
-	a.sends(http.MethodPatch, apiPath("auth/api-keys", id), object{"expires_in_days": integer(days)}, "auth", "api-key", "update", id, "--expires-in-days", days)
-	return nil
+// storedKey reads the API key of a dialog.
+func (a *action) storedKey() (*fsmpb.APIKey, error) {
+	id, err := strconv.ParseUint(a.in.Get("key"), 10, 64)
+	if err != nil || id == 0 {
+		return nil, &errcode.Error{Code: errcode.APIKeyNotFound}
+	}
+	found, err := a.page.read(&fsmpb.Query{Op: &fsmpb.Query_ListApiKeys{ListApiKeys: &fsmpb.ListAPIKeys{After: id - 1, Limit: 1}}})
+	if keys := found.GetApiKeys().GetApiKeys(); len(keys) > 0 && keys[0].Id == id {
+		return keys[0], nil
+	}
+	return nil, cmp.Or[error](err, &errcode.Error{Code: errcode.APIKeyNotFound})
 }
 
-func (a *action) askNewRights() ([]string, error) {
-	name := a.in.Get("name")
+// renewKey offers a number of days that does not shorten the life of a key with an expiry.
+func renewKey(a *action) error {
+	k, err := a.storedKey()
+	if err != nil {
+		return err
+	}
+	defer a.nameKey()
+	id, name, offered, expiry := a.in.Get("key"), k.Name, defaultKeyDays, "never"
+	a.Title, a.Text, a.Button = "Set an expiry for the key "+name+"?", "The key stays the same, and the days count from now.", "Set the expiry"
+	if k.ExpiresMs != 0 {
+		a.Title, a.Button = "Renew the key "+name+"?", "Renew "+name
+		offered = max(offered, int((a.page.Until(k.ExpiresMs)+day-1)/day))
+		expiry = time.UnixMilli(k.ExpiresMs).UTC().Format("2 Jan 2006 15:04 UTC")
+	}
+	days := a.ask(daysField.with(strconv.Itoa(offered)))
+	a.done.Text = name + " never expires"
+	if n, _ := integer(days).(int64); n > 0 {
+		a.done.Text = name + " expires in " + count(n, "day")
+	}
+	form := edit{action: a, hasChanges: true}
+	form.expect("expires", "Expires", expiry)
+	a.updates(apiPath("auth/api-keys", id), k.SettingsVersion, object{"expires_in_days": integer(days)}, "auth", "api-key", "update", id, "--expires-in-days", days)
+	return form.problem()
+}
+
+func (a *action) askNewRights(name string, stored []*fsmpb.Right) ([]string, error) {
 	a.Title, a.Text = "What can "+name+" do?", "The new rights apply at once on all nodes."
 	a.Button, a.done.Text = "Save the rights", "The rights of "+name+" are changed"
-	return a.askRights()
+	form := edit{action: a}
+	text, _ := form.ask(rightsField.with(a.page.Rights(stored)))
+	can, err := splitRights(text)
+	return can, cmp.Or(form.problem(), err)
 }
 
 func setKeyRights(a *action) error {
+	k, err := a.storedKey()
+	if err != nil {
+		return err
+	}
 	defer a.nameKey()
-	can, err := a.askNewRights()
+	can, err := a.askNewRights(k.Name, k.Can)
 	id := a.in.Get("key")
-	a.sends(http.MethodPatch, apiPath("auth/api-keys", id), object{"can": can}, append([]string{"auth", "api-key", "update", id}, each("--can", can)...)...)
+	a.updates(apiPath("auth/api-keys", id), k.SettingsVersion, object{"can": can}, append([]string{"auth", "api-key", "update", id}, each("--can", can)...)...)
 	return err
 }
 
@@ -182,9 +217,14 @@ func createUser(a *action) error {
 }
 
 func setUserRights(a *action) error {
-	can, err := a.askNewRights()
 	name := a.in.Get("name")
-	a.sends(http.MethodPatch, apiPath("auth/users", name), object{"can": can}, append([]string{"auth", "rights", name}, can...)...)
+	users, _, err := a.page.usersAndKeys()
+	i := slices.IndexFunc(users, func(u *fsmpb.User) bool { return u.Name == name })
+	if err != nil || i < 0 {
+		return cmp.Or[error](err, &errcode.Error{Code: errcode.UserNotFound})
+	}
+	can, err := a.askNewRights(name, users[i].Can)
+	a.updates(apiPath("auth/users", name), users[i].SettingsVersion, object{"can": can}, append([]string{"auth", "rights", name}, can...)...)
 	return err
 }
 

@@ -258,6 +258,8 @@ func (a *action) carryOut() bool {
 		case a.in.Has("only") && (got.Code == errcode.JobChanged || got.Code == errcode.MessageNotFound):
 			m, _ := a.openJob()
 			a.Button, a.Problem = "", movedOn(m)
+		case got.Code == errcode.SettingsChanged:
+			a.Problem = "Another change arrived at the same moment, so yours was not saved. Try again."
 		case i > 0:
 			a.Problem += " Before that, " + count(i, "request") + " succeeded."
 		case !isRetry:

@@ -24,6 +24,7 @@ type call struct {
 	body           object   // nil: none
 	command        []string // arguments of "fastqueue" that do the same
 	idempotencyKey string
+	ifVersion      string // stays out of the commands that a page shows, because users run those later
 }
 
 // apiPath returns the path of a named item.
@@ -139,6 +140,10 @@ func (r *reply) rest() string {
 
 // call sends a request as if it came from the browser, with the same address and the user's token.
 func (p *page) call(c call) *reply {
+	if c.ifVersion != "" {
+		c.body = maps.Clone(c.body)
+		c.body["if_version"] = c.ifVersion
+	}
 	body, err := c.json()
 	var r *http.Request
 	if err == nil {

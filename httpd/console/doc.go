@@ -5,6 +5,7 @@
 //
 // Each button is a row in action.go. Its first POST shows a dialog, and the second one sends requests to the v1 API inside this
 // process. So the console can do nothing that the API cannot, and it shows each action as a curl command.
+// edit.go keeps a form from undoing the changes of others.
 //
 // All pages work without static/console.js. The script fetches the same pages and changes only what differs.
 //

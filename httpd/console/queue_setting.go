@@ -3,7 +3,6 @@ package console
 import (
 	"cmp"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -18,6 +17,7 @@ type settingRow struct {
 	Section, Name, Label, Unit, Help string // a section begins at its first row
 
 	Value, Was string
+	Stored     string // differs from Was if both the user and somebody else have changed the setting
 	Allowed    string // the range, if the value is outside of it
 }
 
@@ -36,8 +36,14 @@ func (s settingRow) IsSwitch() bool {
 	return !s.isText() && setting.Named(s.Name).Switch
 }
 
-// settingsOfForm returns the rows with what the user has entered. The form also has the values that it first showed, so that
-// saving one setting does not undo what others have changed since then.
+// IsContested reports whether the user is about to replace a change that the form has not shown.
+func (s settingRow) IsContested() bool {
+	stored := settingRow{Name: s.Name, Value: s.Stored}
+	return s.Was != s.Stored && fmt.Sprint(s.forAPI()) != fmt.Sprint(stored.forAPI())
+}
+
+// settingsOfForm returns the rows with what the user has entered. The form also has the values that it first showed, as edit.go
+// explains. A row that the user has not changed follows the cluster.
 func (p *page) settingsOfForm() []settingRow {
 	rows := slices.Clone(settingRows)
 	if p.Queue.IsTopic() {
@@ -57,8 +63,10 @@ func (p *page) settingsOfForm() []settingRow {
 		if s.IsSwitch() {
 			s.Was = fmt.Sprint(s.Was != "0")
 		}
-		if s.Value = s.Was; p.Form.Has("was." + s.Name) {
-			s.Was, s.Value = p.Form.Get("was."+s.Name), strings.TrimSpace(p.Form.Get(s.Name))
+		s.Value, s.Stored = s.Was, s.Was
+		was, typed := p.Form.Get(wasPrefix+s.Name), strings.TrimSpace(p.Form.Get(s.Name))
+		if p.Form.Has(wasPrefix+s.Name) && typed != was {
+			s.Was, s.Value = was, typed
 		}
 		if !s.isText() && !s.IsSwitch() {
 			limits := setting.Named(s.Name)
@@ -154,7 +162,12 @@ func updateQueue(a *action) error {
 		return err
 	}
 	body, command := object{}, []string{"queue", "update", p.Queue.Name}
+	form := edit{action: a, hasChanges: true}
 	for _, s := range changed(p.settingsOfForm()) {
+		if s.IsContested() {
+			form.expect(s.Name, s.Label, s.Stored)
+			p.Form.Set(wasPrefix+s.Name, a.in.Get(wasPrefix+s.Name)) // the page renders its rows from there
+		}
 		body[s.Name] = s.forAPI()
 		if names, isList := body[s.Name].([]string); isList {
 			s.Value = strings.Join(names, ",")
@@ -181,8 +194,8 @@ func updateQueue(a *action) error {
 		most := a.ask(field{Name: "delete_up_to", Label: "Delete up to", Type: "number", Hint: "Type the number to confirm. Round it up if more messages are about to expire."})
 		body["delete_up_to"], command = integer(cmp.Or(most, "0")), append(command, "--delete-up-to", most)
 	}
-	a.sends(http.MethodPatch, apiPath("queues", p.Queue.Name), body, command...)
-	return nil
+	a.updates(apiPath("queues", p.Queue.Name), p.Queue.SettingsVersion, body, command...)
+	return form.problem()
 }
 
 // QueueWarning returns sentences about the settings of a queue that contradict each other, or an empty text. setting returns

@@ -126,39 +126,37 @@ func schedules(p *page) (any, error) {
 	return data, err
 }
 
+// The fields of the dialogs for schedules.
+var (
+	cronField     = field{Name: "cron", Label: "Cron", Hint: "Minute, hour, day, month and day of the week, or a name such as @daily."}
+	zoneField     = field{Name: "zone", Label: "Time zone"}
+	queueField    = field{Name: "queue", Label: "Queue"}
+	keyField      = field{Name: "key", Label: "Deduplication key", Hint: "Optional. With Ignore, a run is skipped while the last job has not ended."}
+	ifExistsField = field{Name: "if_exists", Label: "If a job with this key has not ended", Options: ifExistsChoices}
+)
+
 // askPlan adds the fields that say when and where a schedule sends.
 func (a *action) askPlan() (body object, flags []string) {
 	body, flags = a.askTimes()
-	queue := a.ask(field{Name: "queue", Label: "Queue"})
+	queue := a.ask(queueField)
 	body["queue"] = queue
 	return body, append(flags, "--queue", queue)
 }
 
 // askTimes adds the fields that say when a schedule sends.
 func (a *action) askTimes() (body object, flags []string) {
-	expression := a.ask(field{Name: "cron", Label: "Cron", Value: "0 3 * * *", Hint: "Minute, hour, day, month and day of the week, or a name such as @daily."})
-	zone := a.ask(field{Name: "zone", Label: "Time zone", Value: a.page.Now.Location().String()})
+	expression, zone := a.ask(cronField.with("0 3 * * *")), a.ask(zoneField.with(a.page.Now.Location().String()))
+	a.sayNextRun(expression, zone)
+	return object{"cron": expression, "time_zone": zone}, []string{"--cron", expression, "--time-zone", zone}
+}
+
+func (a *action) sayNextRun(expression, zone string) {
 	a.Text = "A schedule sends a message at planned times."
 	if expression, zone, err := cron.Normalize(expression, zone); err == nil {
 		if next, err := cron.Next(expression, zone, a.page.Now); err == nil {
 			a.Text = "The next message goes out in " + span(next.Sub(a.page.Now)) + " (" + a.page.When(next.UnixMilli()) + ")."
 		}
 	}
-	return object{"cron": expression, "time_zone": zone}, []string{"--cron", expression, "--time-zone", zone}
-}
-
-// askKey adds the fields for the key of a schedule's message, and changes the message to what the user has entered.
-func (a *action) askKey(m object) (key, ifExists string) {
-	ask := func(name string, f field) string {
-		f.Value, _ = m[name].(string)
-		if m[name] = a.ask(f); m[name] == "" {
-			delete(m, name)
-		}
-		value, _ := m[name].(string)
-		return value
-	}
-	key = ask("MessageDeduplicationId", field{Name: "key", Label: "Deduplication key", Hint: "Optional. With Ignore, a run is skipped while the last job has not ended."})
-	return key, ask("IfExists", field{Name: "if_exists", Label: "If a job with this key has not ended", Options: ifExistsChoices})
 }
 
 func createSchedule(a *action) error {
@@ -169,12 +167,11 @@ func createSchedule(a *action) error {
 	if group := a.ask(field{Name: "group", Label: "Group", Hint: "Only FIFO queues need one."}); group != "" {
 		m["MessageGroupId"], flags = group, append(flags, "--group", group)
 	}
-	key, ifExists := a.askKey(m)
-	if key != "" {
-		flags = append(flags, "--key", key)
+	if key := a.ask(keyField); key != "" {
+		m["MessageDeduplicationId"], flags = key, append(flags, "--key", key)
 	}
-	if ifExists != "" {
-		flags = append(flags, "--if-exists", ifExists)
+	if ifExists := a.ask(ifExistsField); ifExists != "" {
+		m["IfExists"], flags = ifExists, append(flags, "--if-exists", ifExists)
 	}
 	body["name"], body["message"] = name, m
 	a.Title, a.Button, a.done.Text = "New schedule", "Create the schedule", name+" is created"
@@ -185,20 +182,44 @@ func createSchedule(a *action) error {
 func editSchedule(a *action) error {
 	name := a.in.Get("name")
 	var stored struct {
-		Message object `json:"message"`
+		Cron     string `json:"cron"`
+		TimeZone string `json:"time_zone"`
+		Queue    string `json:"queue"`
+		Message  object `json:"message"`
+		Version  string `json:"version"`
 	}
 	got := a.page.call(call{method: http.MethodGet, path: apiPath("schedules", name)})
 	if got.status != http.StatusOK || json.Unmarshal(got.body.Bytes(), &stored) != nil {
 		return invalid(got.problem())
 	}
-	body, flags := a.askPlan()
-	before := fmt.Sprint(stored.Message)
-	if key, ifExists := a.askKey(stored.Message); fmt.Sprint(stored.Message) != before { // the API replaces the whole message
-		body["message"], flags = stored.Message, append(flags, "--key", key, "--if-exists", ifExists)
+	form, body, command := edit{action: a}, object{}, []string{"schedule", "update", name}
+	ask := func(f field, apiName, flag string) string {
+		value, isChanged := form.ask(f)
+		if isChanged {
+			body[apiName], command = value, append(command, flag, value)
+		}
+		return value
 	}
+	expression := ask(cronField.with(stored.Cron), "cron", "--cron")
+	a.sayNextRun(expression, ask(zoneField.with(cmp.Or(stored.TimeZone, "UTC")), "time_zone", "--time-zone"))
+	ask(queueField.with(stored.Queue), "queue", "--queue")
+	askOfMessage := func(f field, apiName, flag string) {
+		f.Value, _ = stored.Message[apiName].(string)
+		value, isChanged := form.ask(f)
+		if !isChanged {
+			return
+		}
+		stored.Message[apiName] = value
+		if value == "" {
+			delete(stored.Message, apiName)
+		}
+		body["message"], command = stored.Message, append(command, flag, value) // the API replaces the whole message
+	}
+	askOfMessage(keyField, "MessageDeduplicationId", "--key")
+	askOfMessage(ifExistsField, "IfExists", "--if-exists")
 	a.Title, a.Button, a.done.Text = "Change "+name, "Save "+name, name+" is changed"
-	a.sends(http.MethodPatch, apiPath("schedules", name), body, append([]string{"schedule", "update", name}, flags...)...)
-	return nil
+	a.updates(apiPath("schedules", name), stored.Version, body, command...)
+	return form.problem()
 }
 
 func changeSchedule(a *action) error {

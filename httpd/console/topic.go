@@ -160,7 +160,7 @@ func (a *action) setsTopics(q *queue, topics []string) {
 		body["nonblocking_topics"] = nonblocking
 		command = append(command, "--nonblocking-topics", strings.Join(nonblocking, ","))
 	}
-	a.sends(http.MethodPatch, apiPath("queues", q.Name), body, command...)
+	a.updates(apiPath("queues", q.Name), q.SettingsVersion, body, command...)
 }
 
 // unsubscribe changes the side on whose page it starts, because the user may manage only that one.
