@@ -35,8 +35,8 @@ func (a *testAPI) signedWith(created reply, form string) reply {
 	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	r.Header.Set("X-Amz-Date", date)
 	r.Header.Set("Authorization", fmt.Sprintf("AWS4-HMAC-SHA256 Credential=%s/%s, SignedHeaders=host;x-amz-date, Signature=%x", accessKeyID, scope, signature))
+	defer func(before bool) { a.undocumented = before }(a.undocumented)
 	a.undocumented = true
-	defer func() { a.undocumented = false }()
 	return a.send(r)
 }
 
