@@ -63,6 +63,9 @@ type QueueDetails struct {
 	Created          time.Time `json:"created"`
 	Modified         time.Time `json:"modified"` // last update of the settings
 
+	// DeployRecord is what sync and apply remember of earlier deploys. Its content can change with each release.
+	DeployRecord map[string]string `json:"deploy_record,omitempty"`
+
 	SelfRegistered bool   `json:"self_registered,omitzero"` // a self-registered user has created it, so it is public
 	Refusal        string `json:"refusal,omitzero"`         // why this caller must not use it in place of a queue of its own
 
@@ -179,7 +182,8 @@ type QueueSettings struct {
 	MaxFinished int64 `json:"max_finished,omitzero"`
 	// Whether dead letters that arrive in this queue begin with their first attempt. Otherwise
 	// their earlier attempts count towards MaxAttempts here. They keep their failures. Set it on
-	// the dead-letter queue, not on the queue in which they die. Default: false.
+	// the dead-letter queue, not on the queue in which they die. The job types of an App always
+	// give fresh attempts. Default: false.
 	FreshAttempts bool `json:"fresh_attempts,omitzero"`
 	// Whether the queue stores nothing, and gives a copy of each message to each queue that has it
 	// in Topics. Only FIFO, MaxMessageBytes, Tags and the settings for deduplication can then
@@ -311,7 +315,8 @@ type QueueUpdate struct {
 	MaxFinished *int64 `json:"max_finished,omitzero"`
 	// Whether dead letters that arrive in this queue begin with their first attempt. Otherwise
 	// their earlier attempts count towards MaxAttempts here. They keep their failures. Set it on
-	// the dead-letter queue, not on the queue in which they die.
+	// the dead-letter queue, not on the queue in which they die. The job types of an App always
+	// give fresh attempts.
 	FreshAttempts *bool `json:"fresh_attempts,omitzero"`
 	// Up to 100 existing topics, of whose later messages the queue gets copies. A new subscription
 	// needs the receive permission on its topic. If the caller also has manage on the topic and the
@@ -349,6 +354,10 @@ type QueueUpdate struct {
 	// Retention would delete more, or if it clears OnDead while more notices wait. From 0 to
 	// 1,000,000,000,000. Only an update takes it.
 	DeleteUpTo *int64 `json:"delete_up_to,omitzero"`
+	// The version in the details of the queue. If another request has changed its settings since
+	// you read them, nothing changes, and the update fails with the code settings_changed. Only an
+	// update takes it.
+	IfVersion *string `json:"if_version,omitzero"`
 	// The existing limiter whose limits this queue shares with up to 99 others. The queue's own
 	// limits still apply. Joining needs the send permission on the limiter. An empty name means
 	// none.

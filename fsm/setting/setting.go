@@ -46,6 +46,19 @@ func RaisesMaxRetryDelay(before *fsmpb.QueueSettings, update *fsmpb.UpdateQueue)
 	return isDefault && update.MaxRetryDelayS == nil && int64(update.GetRetryDelayS()) > longest
 }
 
+// AppTag is the tag that names the App and the language that declare a job type.
+const AppTag = "fastqueue.app"
+
+// freshAttemptsLevel is the first level at which every job type of an App gives fresh attempts.
+const freshAttemptsLevel = 8
+
+// GivesFreshAttempts reports whether dead letters begin with their first attempt in a queue. They always do in a job type, whose
+// max_attempts is meant for its own handler.
+func GivesFreshAttempts(s *fsmpb.QueueSettings, level uint32) bool {
+	isJobType := slices.ContainsFunc(s.GetTags(), func(t *fsmpb.Tag) bool { return t.GetName() == AppTag })
+	return s.GetFreshAttempts() != 0 || isJobType && level >= freshAttemptsLevel
+}
+
 // ByName returns a function that looks up the numbers and switches of a queue.
 func ByName(settings *fsmpb.QueueSettings) func(name string) int64 {
 	return func(name string) int64 { return Named(name).Of(settings) }
@@ -118,6 +131,7 @@ func Updated(settings *fsmpb.QueueSettings, update *fsmpb.UpdateQueue) *fsmpb.Qu
 	}
 	next.Labels = slices.Compact(slices.Sorted(slices.Values(next.Labels)))
 	next.Tags = withTags(next.Tags, update.Tags, update.RemoveTags)
+	next.DeployRecord = withTags(next.DeployRecord, nil, update.RemoveTags)
 	var empty []string
 	for _, a := range update.SqsAttributes {
 		if a.Value == "" {
@@ -164,6 +178,8 @@ func Contradiction(s *fsmpb.QueueSettings) *fsmpb.Error {
 		{errcode.TooManyTopics, len(s.GetTopics()), limits.MaxTopics},
 		{errcode.TooManyTags, len(s.GetTags()), limits.MaxTags},
 		{errcode.TagsTooLong, tagBytes(s.GetTags()), limits.MaxTagBytes},
+		{errcode.RecordTooLong, len(s.GetDeployRecord()), limits.MaxRecordEntries},
+		{errcode.RecordTooLong, tagBytes(s.GetDeployRecord()), limits.MaxRecordBytes},
 		{errcode.AttributesTooLong, tagBytes(s.GetSqsAttributes()), limits.MaxSQSAttributeBytes},
 	} {
 		if limited.count > limited.limit {

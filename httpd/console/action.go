@@ -265,6 +265,8 @@ func (a *action) carryOut() bool {
 			a.Button, a.Text, a.Problem = "", "", movedOn(m)
 		case got.Code == errcode.StopTooLate: // its text says that nothing was changed
 			a.Button, a.Text = "", ""
+		case got.Code == errcode.SettingsChanged:
+			a.Problem = "Another change arrived at the same moment, so yours was not saved. Try again."
 		case i > 0:
 			a.Problem += " Before that, " + count(i, "request") + " succeeded."
 		case !isRetry:

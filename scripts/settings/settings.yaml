@@ -257,7 +257,8 @@ settings:
     value: {type: switch}
     doc: Whether dead letters that arrive in this queue begin with their first attempt. Otherwise
       their earlier attempts count towards `max_attempts` here. They keep their failures. Set it on
-      the dead-letter queue, not on the queue in which they die.
+      the dead-letter queue, not on the queue in which they die. The job types of an App always give
+      fresh attempts.
     flag: let dead letters that arrive in this queue begin with their first attempt
     label: Fresh attempts
     hint: Dead letters that arrive here from other queues begin with their first attempt.
@@ -344,6 +345,11 @@ settings:
     value: {type: number, max: 1000000000000, long: true, only: update}
     doc: How many waiting messages this update may delete. An update fails with their number if its
       `retention` would delete more, or if it clears `on_dead` while more notices wait.
+
+  - name: if_version
+    value: {type: text, only: update}
+    doc: The version in the details of the queue. If another request has changed its settings since
+      you read them, nothing changes, and the update fails with the code settings_changed.
 
   - name: edition
     value: {type: number, min: 1, max: 2, default: 1, implied: true, retired: true}

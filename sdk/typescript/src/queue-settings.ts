@@ -37,7 +37,8 @@ export interface QueueSettings {
   /**
    * Whether dead letters that arrive in this queue begin with their first attempt. Otherwise their
    * earlier attempts count towards `maxAttempts` here. They keep their failures. Set it on the
-   * dead-letter queue, not on the queue in which they die. Default: false.
+   * dead-letter queue, not on the queue in which they die. The job types of an App always give
+   * fresh attempts. Default: false.
    */
   freshAttempts?: boolean;
   /**
@@ -256,6 +257,12 @@ export interface QueueUpdate extends Omit<GivenSettings, FixedSetting> {
    * 1,000,000,000,000. Only an update takes it. Default: 0.
    */
   deleteUpTo?: number;
+  /**
+   * The version in the details of the queue. If another request has changed its settings since you
+   * read them, nothing changes, and the update fails with the code settings_changed. Only an update
+   * takes it. Default: none.
+   */
+  ifVersion?: string;
 }
 
 /** @internal Nodes ignore unknown settings of a new queue, so the client checks the names. */
@@ -298,4 +305,4 @@ export const settingNames = [
 ];
 
 /** @internal The names that `update` accepts. */
-export const updateNames = [...settingNames, "removeSubscribers", "nonblockingTopics", "liftPauses", "deleteUpTo"];
+export const updateNames = [...settingNames, "removeSubscribers", "nonblockingTopics", "liftPauses", "deleteUpTo", "ifVersion"];

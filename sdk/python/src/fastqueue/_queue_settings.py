@@ -36,7 +36,8 @@ class QueueSettings(TypedDict, total=False):
     fresh_attempts: bool
     """Whether dead letters that arrive in this queue begin with their first attempt. Otherwise
     their earlier attempts count towards `max_attempts` here. They keep their failures. Set it on
-    the dead-letter queue, not on the queue in which they die. Default: False."""
+    the dead-letter queue, not on the queue in which they die. The job types of an App always give
+    fresh attempts. Default: False."""
     delay: int | timedelta
     """The time until a new job without its own delay is ready. It must be shorter than `retention`.
     From 0 to 900 seconds (15 minutes). Default: 0."""
@@ -165,3 +166,7 @@ class QueueUpdate(QueueSettings, total=False):
     """How many waiting jobs this update may delete. An update fails with their number if its
     `retention` would delete more, or if it clears `on_dead` while more notices wait. From 0 to
     1,000,000,000,000. Only an update takes it. Default: 0."""
+    if_version: str
+    """The version in the details of the queue. If another request has changed its settings since
+    you read them, nothing changes, and the update fails with the code settings_changed. Only an
+    update takes it. Default: none."""

@@ -74,7 +74,8 @@ public final class QueueSettings {
   /**
    * Whether dead letters that arrive in this queue begin with their first attempt. Otherwise their
    * earlier attempts count towards {@link #maxAttempts} here. They keep their failures. Set it on
-   * the dead-letter queue, not on the queue in which they die. Default: false.
+   * the dead-letter queue, not on the queue in which they die. The job types of an App always give
+   * fresh attempts. Default: false.
    */
   public QueueSettings freshAttempts(boolean isOn) {
     return put("fresh_attempts", isOn);
@@ -319,6 +320,15 @@ public final class QueueSettings {
    */
   public QueueSettings deleteUpTo(long limit) {
     return put("delete_up_to", limit);
+  }
+
+  /**
+   * The version in the details of the queue. If another request has changed its settings since you
+   * read them, nothing changes, and the update fails with the code settings_changed. Only an update
+   * takes it. Default: none.
+   */
+  public QueueSettings ifVersion(String text) {
+    return put("if_version", text);
   }
 
   /**
