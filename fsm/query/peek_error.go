@@ -33,6 +33,8 @@ var (
 	changingPart = regexp.MustCompile(`(?:\b(?:[Ss]tep|call) )?"(?:[^"\\]|\\.)*"|\B'[^']*'\B|[\w.+-]+@[\w.-]+|` +
 		`(?:\w[\w-]*)?\d[\w-]*(?:[.:,][\w-]*\d[\w-]*)*`)
 	digits = regexp.MustCompile(`\d+`)
+	// errorName matches a first word that ends the message or stands before a colon, and a class before it.
+	errorName = regexp.MustCompile(`^(?:[A-Za-z][\w.]*: )?[A-Za-z]\w*(?::|$)`)
 )
 
 // maxPatternBytes keeps a pattern short enough for a link and for the filter of a task.
@@ -48,11 +50,14 @@ func ErrorMessage(reason string) string {
 
 // ErrorPattern returns what errors with the same cause have in common: their message, with a star for
 // each number, ID and quoted value. So "order 17: bank timeout" gives "order *: bank timeout". The
-// names of steps, calls and exception classes stay. A long pattern ends with a hash of the whole one.
+// names of steps, calls and exception classes stay, and so does a name at the start, such as http_503.
+// A long pattern ends with a hash of the whole one.
 //
 // Only queries compute patterns, so a change needs no level.
 func ErrorPattern(reason string) string {
-	pattern := changingPart.ReplaceAllStringFunc(ErrorMessage(reason), func(part string) string {
+	message := ErrorMessage(reason)
+	name := errorName.FindString(message)
+	pattern := name + changingPart.ReplaceAllStringFunc(message[len(name):], func(part string) string {
 		switch {
 		case part[0] == '"' || part[0] == '\'':
 			return part[:1] + "*" + part[:1]

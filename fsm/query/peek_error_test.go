@@ -18,7 +18,10 @@ func TestErrorPattern(t *testing.T) {
 		"invalid order\nzip\n  Field required\n  File \"a.py\"":      "invalid order zip Field required",
 		"Oops: no\n\tat shop.A.b(A.java:2)":                          "Oops: no",
 		"panic: nil map\n\ngoroutine 36 [running]:\nmain.pay()":      "panic: nil map",
-		" \n": "",
+		" \n":                       "",
+		"s3_timeout":                "s3_timeout",
+		"http_503: order 7 failed":  "http_503: order * failed",
+		"Permanent: oauth2_expired": "Permanent: oauth2_expired",
 	} {
 		if got := ErrorPattern(reason); got != want {
 			t.Errorf("%q has the pattern %q, want %q", reason, got, want)
