@@ -8,8 +8,13 @@ import (
 	"unicode/utf16"
 )
 
+// innerQuote stands for a quote inside a string. No UTF-8 text contains it.
+const innerQuote = "\xff"
+
 // hasText reports whether a body contains a text, as it is stored or with the escapes of JSON
 // decoded. It decodes twice, because a string can hold JSON itself, as the body of a Celery task does.
+// The quotes of the text are either all inside strings or all at their ends, so "size":"24" does not
+// find {"size":"24\" monitor"}.
 func hasText(body, text string) bool {
 	if strings.Contains(body, text) {
 		return true
@@ -19,7 +24,8 @@ func hasText(body, text string) bool {
 		if !strings.Contains(decoded, `\`) {
 			break
 		}
-		if decoded = unescape(decoded); strings.Contains(decoded, text) {
+		decoded = unescape(decoded)
+		if strings.Contains(decoded, text) || strings.Contains(decoded, strings.ReplaceAll(text, `"`, innerQuote)) {
 			return jsontext.Value(body).IsValid(jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 		}
 	}
@@ -29,7 +35,7 @@ func hasText(body, text string) bool {
 // unescape decodes the escapes of JSON in a text, and leaves everything else as it is. So a search
 // can span several strings, as "name":"Müller" does.
 func unescape(text string) string {
-	const letters, meanings = `"\/bfnrt`, "\"\\/\b\f\n\r\t"
+	const letters, meanings = innerQuote + `"\/bfnrt`, innerQuote + innerQuote + "\\/\b\f\n\r\t"
 	var out strings.Builder
 	out.Grow(len(text))
 	for {
@@ -44,7 +50,10 @@ func unescape(text string) string {
 		if i := strings.IndexByte(letters, text[1]); i >= 0 {
 			out.WriteByte(meanings[i])
 			size = 2
-		} else if r, ok := codeUnit(text); ok {
+		} else if r, ok := codeUnit(text); r == '"' {
+			out.WriteString(innerQuote)
+			size = unitBytes
+		} else if ok {
 			size = unitBytes
 			low, _ := codeUnit(text[size:])
 			if pair := utf16.DecodeRune(r, low); pair != unicode.ReplacementChar {
