@@ -62,7 +62,7 @@ func (o *deleteOptions) deleteMessages(c *cobra.Command, api *client.Client, arg
 	if len(names) == 0 {
 		return o.deleteAll(c, api, queue)
 	}
-	o.cancel.Ended = o.ended
+	o.cancel.Ended = o.ended && cli.IsTyped(c.Flags().Lookup("ended")) // a setting is meant for keys
 	results := forEach(c.Context(), messages, func(ctx context.Context, m client.Ref) client.EntryResult {
 		return client.EntryResult{Err: api.CancelWith(ctx, queue, m, o.cancel)}
 	})
