@@ -30,6 +30,24 @@ func TestAJobThatPollsCanBeStopped(t *testing.T) {
 	}
 }
 
+func TestAStopSparesADeadJobThatWasRepaired(t *testing.T) {
+	for _, action := range []string{"stop-job", "stop"} {
+		c := newCheckout(t)
+		c.charge()
+		c.returnAs("dead", `"Error":"down","Dead":true`)
+		page := c.openPage("/queue?name=q&q=dead")
+		if action == "stop-job" {
+			page = c.openPage("/queue/message?name=q&id=" + c.id)
+		}
+		dialog := page.pressButton(action, page.checkboxes()...)
+
+		c.pass(time.Second)
+		c.shows(c.byID("ReturnMessage"), `{"State":"ready"}`)
+		dialog.confirm().says("moved on")
+		c.expectStored("refunds", 0)
+	}
+}
+
 func TestARefusedSignalPromisesNothingAndKeepsItsValue(t *testing.T) {
 	c := newCheckout(t)
 	c.returnAs("delayed", `"Wait":{"Kind":"signal","Name":"approval"}`)

@@ -221,6 +221,7 @@ func (c change) ofFilter(a *action, q *queue) error {
 	}
 	if a.Kind == "stop" && !f.canChange() {
 		f.freeze(opened, &f.query.SentBeforeMs, "SentBefore", "--sent-before") // busy jobs must stop, too
+		a.Text += " This includes older jobs that have changed or moved here since you saw the list."
 	} else {
 		f.freeze(opened, &f.query.SinceBeforeMs, "SinceBefore", "--since-before")
 		a.Text += " Jobs that have arrived or changed since you saw the list are left out."

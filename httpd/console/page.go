@@ -14,6 +14,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/cluster/cron"
+	"github.com/fastqueue/fastqueue/fsm/errcode"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/history"
 	"github.com/fastqueue/fastqueue/fsm/limits"
@@ -130,7 +131,7 @@ func (p *page) askLeader(q *fsmpb.Query) (*fsmpb.QueryResult, error) {
 		ctx, cancel := context.WithTimeout(p.ctx, leaderWait)
 		defer cancel()
 		result, err := p.Caller.Read(ctx, q)
-		if result != nil || p.ctx.Err() != nil {
+		if result != nil || p.ctx.Err() != nil || errcode.Has(err, errcode.UpgradeUnfinished) {
 			return result, err
 		}
 		p.Stale = true

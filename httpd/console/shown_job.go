@@ -23,8 +23,32 @@ func (p *page) Listed() []pair {
 	return []pair{{"opened", fmt.Sprint(cmp.Or(p.listedMS, p.Now.UnixMilli()))}, {"asked", fmt.Sprint(p.Now.Unix())}}
 }
 
+// deadMark ends the Ref of a dead job.
+const deadMark = ":dead"
+
 // Ref returns the ID of the job, followed by a colon and its version if it has one.
-func (m *message) Ref() string { return strings.TrimSuffix(m.ID()+":"+m.Version, ":") }
+func (m *message) Ref() string {
+	if m.Version != "" && m.State == fsmpb.MessageState_DEAD {
+		return m.ID() + ":" + m.Version + deadMark
+	}
+	return strings.TrimSuffix(m.ID()+":"+m.Version, ":")
+}
+
+// splitRef returns the parts of a Ref.
+func splitRef(ref string) (id, version string, wasDead bool) {
+	ref, wasDead = strings.CutSuffix(ref, deadMark)
+	id, version, _ = strings.Cut(ref, ":")
+	return id, version, wasDead
+}
+
+// refOfStop returns the Ref for a stop without force. That carries no version, because a job that polls
+// gets a new one with each wait. A dead job keeps its version, so a stop spares one that was repaired since.
+func refOfStop(ref string) string {
+	if id, _, wasDead := splitRef(ref); !wasDead {
+		return id
+	}
+	return ref
+}
 
 // Do returns the attributes of a button that acts on this job. Names and values can follow.
 func (m *message) Do(kind string, pairs ...string) template.HTMLAttr {
@@ -34,7 +58,7 @@ func (m *message) Do(kind string, pairs ...string) template.HTMLAttr {
 
 // shownJob reads a job of the action. It also returns an error if the job has moved on.
 func (a *action) shownJob(q *queue, ref string) (*message, error) {
-	id, version, _ := strings.Cut(ref, ":")
+	id, version, wasDead := splitRef(ref)
 	m, err := q.message(id)
 	if err != nil {
 		return nil, err
@@ -46,7 +70,7 @@ func (a *action) shownJob(q *queue, ref string) (*message, error) {
 	hasChanged := a.in.Has("since") && a.in.Get("since") != fmt.Sprint(m.SinceMs) ||
 		version != "" && version != m.Version && !allowsNewSteps
 	switch {
-	case hasChanged && !a.isPlainStop():
+	case hasChanged && (wasDead || !a.isPlainStop()):
 		return m, invalid(movedOn(m))
 	case a.discards() && m.StillUndoes():
 		return m, invalid("A compensation, such as a refund, must still undo a step. To cancel it anyway, open its page.")
@@ -56,9 +80,8 @@ func (a *action) shownJob(q *queue, ref string) (*message, error) {
 	return m, nil
 }
 
-// isPlainStop reports whether the action is a stop without force. That carries no version, because a
-// job that polls gets a new one with each wait. Only the start of a commit changes what a stop does,
-// and the cluster checks that.
+// isPlainStop reports whether the action is a stop without force. Only the start of a commit
+// changes what it does to a job that is not dead, and the cluster checks that.
 func (a *action) isPlainStop() bool {
 	return a.Kind == "stop" || a.Kind == "stop-job" && !a.in.Has("force")
 }
@@ -87,7 +110,7 @@ func (a *action) jobID() string {
 // onJob returns the request that changes a job, provided that the job still has the version in ref.
 // command lacks the ID, which follows its name and the queue.
 func onJob(ref string, body object, command ...string) call {
-	id, version, _ := strings.Cut(ref, ":")
+	id, version, _ := splitRef(ref)
 	body["MessageId"], command = id, append([]string{command[0], command[1], id}, command[2:]...)
 	if version != "" {
 		body["IfVersion"], command = version, append(command, "--if-version", version)

@@ -93,7 +93,7 @@ func stopJob(a *action) error {
 	a.Title = "Stop job " + clip(16, id) + "?"
 	a.Button, a.Cancel, a.Danger = "Stop the job", "Keep it", true
 	body, command := object{"Action": "StopMessage"}, []string{"stop", queue}
-	ref := id
+	ref := refOfStop(a.in.Get("id"))
 	if isForced {
 		ref = a.in.Get("id")
 		a.Title, a.Button, a.Confirm = "Force job "+clip(16, id)+" to roll back?", "Roll back", forceWord
@@ -143,18 +143,20 @@ func (a *action) stopOfMany(q *queue) change {
 // jobs that it can no longer stop as the dialog has said.
 func (c change) stopEach(a *action, refs []string) {
 	for _, ref := range refs {
-		id, _, _ := strings.Cut(ref, ":")
 		body := object{"Action": c.apiAction}
 		maps.Copy(body, c.fields)
-		a.calls = append(a.calls, onJob(id, body, c.command...))
+		a.calls = append(a.calls, onJob(refOfStop(ref), body, c.command...))
 	}
-	a.skips = []string{errcode.MessageNotFound, errcode.StopTooLate}
+	a.skips = []string{errcode.MessageNotFound, errcode.StopTooLate, errcode.JobChanged}
 	outcomes := map[string]int{} // by error code
 	a.finished = func(got *reply) {
 		outcomes[got.Code]++
 		a.done.Text = plural(outcomes[""], "message is ", "messages are ") + c.result
 		if n := outcomes[errcode.StopTooLate]; n > 0 {
 			a.done.Text += ". " + plural(n, "was skipped, because its", "were skipped, because their") + " commit has begun"
+		}
+		if n := outcomes[errcode.JobChanged]; n > 0 {
+			a.done.Text += ". " + plural(n, "has", "have") + " moved on"
 		}
 		if n := outcomes[errcode.MessageNotFound]; n > 0 {
 			a.done.Text += ". " + plural(n, "has", "have") + " finished or left the queue"
