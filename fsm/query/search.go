@@ -79,7 +79,7 @@ func (v *View) queuesToSearch(by *access.Caller, c *fsmpb.SearchJobs) (queues []
 	}
 	v.scanQueues(c.Prefix, by, fsmpb.Verb_RECEIVE, func(q *fsmpb.Queue) {
 		if jobsIn(q, nil) > 0 || q.Finished.GetCount() > 0 {
-			q.Settings.Tags, q.Settings.SqsAttributes = nil, nil // they can be large
+			q.Settings.Tags, q.Settings.SqsAttributes, q.Settings.DeployRecord = nil, nil, nil // they can be large
 			queues = append(queues, q)
 		}
 	})
