@@ -30,6 +30,9 @@ func (v *View) listGroups(by *access.Caller, c *fsmpb.ListGroups) *fsmpb.QueryRe
 			if one.Pause = r.GetPause(); !g.Paused {
 				one.LimitedUntilMs = r.GetDueMs()
 			}
+			if r.GetErasureMs() > one.Pause.GetUntilMs() {
+				one.Pause = &fsmpb.JobPause{UntilMs: r.ErasureMs}
+			}
 		}
 		if g.Name == "" {
 			one.Pause = q.PlainPause
