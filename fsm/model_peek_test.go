@@ -26,7 +26,7 @@ func (x *modelMessage) hasState(f *fsmpb.MessageFilter) bool {
 }
 
 // peek returns the numbers of the messages that match a filter, in the order of PeekMessages.
-func (q *modelQueue) peek(f *fsmpb.MessageFilter, set uint64) (numbers []uint64) {
+func (q *modelQueue) peek(f *fsmpb.MessageFilter, set uint64, level uint32) (numbers []uint64) {
 	found := slices.DeleteFunc(slices.Concat(q.messages, q.finished), func(x *modelMessage) bool { return !x.hasState(f) })
 	slices.SortFunc(found, func(a, b *modelMessage) int {
 		if a.isFinished() {
@@ -47,7 +47,8 @@ func (q *modelQueue) peek(f *fsmpb.MessageFilter, set uint64) (numbers []uint64)
 		if n := len(x.failures); n > 0 {
 			reason = x.failures[n-1].Error
 		}
-		inSet := (f.Set == "" || f.Set == x.set) && (f.OpenIn == 0 || x.member != nil && x.member.Id == f.OpenIn && x.inSet() == "open")
+		hasLeft := x.place == placeOf(jobstate.Cancelled) && x.replacedBy != 0 && level >= guestListLevel
+		inSet := (f.Set == "" || f.Set == x.set && !hasLeft) && (f.OpenIn == 0 || x.member != nil && x.member.Id == f.OpenIn && x.inSet() == "open")
 		since := cmp.Or(x.sinceMS, x.sentMS)
 		if x.place == "leased" {
 			since = x.receivedMS
@@ -144,7 +145,7 @@ func (m *model) wantPeek(t *rapid.T, f *FSM) {
 		}
 		peek.After, more = page.GetNext(), page.GetNext() != nil
 	}
-	if want := q.peek(filter, m.idOfSet(filter.Set)); fmt.Sprint(got) != fmt.Sprint(want) {
+	if want := q.peek(filter, m.idOfSet(filter.Set), m.level); fmt.Sprint(got) != fmt.Sprint(want) {
 		t.Fatalf("peek with %v returned %v, the model has %v", filter, got, want)
 	}
 }

@@ -87,7 +87,7 @@ func (m *model) wantSearch(t *rapid.T, f *FSM, filter *fsmpb.MessageFilter) {
 	jobs, wantCounts := map[uint64]string{}, map[string]uint32{}
 	for name, q := range m.queues {
 		for _, f := range filters {
-			for _, number := range q.peek(f, m.idOfSet(f.Set)) {
+			for _, number := range q.peek(f, m.idOfSet(f.Set), m.level) {
 				if rights.Matches(pattern, name) {
 					jobs[number] = name + " " + q.job(number).place
 					wantCounts[jobs[number]]++

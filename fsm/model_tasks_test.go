@@ -185,7 +185,7 @@ func (m *model) stepTask(c *fsmpb.StepTask) *fsmpb.Result {
 func (m *model) handle(q *modelQueue, x *modelMessage, t *fsmpb.Task) (code string) {
 	c := t.Create
 	switch {
-	case x == nil || !x.hasState(c.Filter), !slices.Contains(q.peek(c.Filter, t.Set), x.number):
+	case x == nil || !x.hasState(c.Filter), !slices.Contains(q.peek(c.Filter, t.Set, m.level), x.number):
 		return errcode.MessageNotFound
 	case c.Filter.ErrorPattern != "" && x.failures[len(x.failures)-1].FailedMs > t.CreatedMs:
 		return errcode.MessageNotFound
@@ -269,7 +269,7 @@ func (m *model) extendsWait(x *modelMessage, c *fsmpb.CreateTask) bool {
 // matching returns the messages that a task has not handled, with the lowest number first.
 func (m *model) matching(t *fsmpb.Task) (numbers []uint64) {
 	q := m.queueOf(store.Due{Owner: t.Queue})
-	for _, number := range q.peek(t.Create.Filter, t.Set) {
+	for _, number := range q.peek(t.Create.Filter, t.Set, m.level) {
 		if number > t.Position && number < t.End && (!t.Create.Return.GetOnlyFailed() || q.find(number).isFailure()) {
 			numbers = append(numbers, number)
 		}

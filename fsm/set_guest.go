@@ -84,8 +84,22 @@ func (g guests) join(m *jobstate.Message, sets []*set) {
 	g.convert(m)
 	for _, t := range sets {
 		if t != nil && !g.isCountedBy(m, t.rec.Id) {
+			g.tidy(m)
 			g.add(m, t.rec.Id)
 			g.count(m, t)
+		}
+	}
+}
+
+// tidy forgets the sets that are over, each time that a list is about to reach another tenth of its limit.
+// Otherwise they would fill the list of a job that stays for weeks.
+func (g guests) tidy(m *jobstate.Message) {
+	if (m.Guests.Length+1)%uint64(max(1, g.s.budget.setsOfJob/10)) != 0 {
+		return
+	}
+	for _, id := range guestIDs(g.s.Batch, g.q.Rec.Id, m) {
+		if g.s.counting(id) == nil {
+			g.remove(m, id)
 		}
 	}
 }

@@ -95,6 +95,31 @@ func TestProducersCannotAddTooManySetsToAJob(t *testing.T) {
 	}
 }
 
+func TestSetsThatAreOverLeaveRoomInTheListOfAJob(t *testing.T) {
+	s := newScenario(t)
+	s.fsm.state.budget.setsOfJob = 20
+	s.run("create-queue q\nsend q x name=k\n----")
+	for i := range 50 {
+		s.command("create-set a q")
+		if got := s.command("send q x name=k if-exists=ignore set=a") + s.command("set a"); !strings.Contains(got, "total=1") {
+			t.Fatalf("set %d gets %q", i, got)
+		}
+		s.command("delete-set a")
+	}
+	checkState(t, s.fsm)
+}
+
+func TestAFilterByASetOmitsReplacedJobs(t *testing.T) {
+	s := newScenario(t)
+	s.run("create-queue q keep_finished=600\ncreate-set a q\n----")
+	s.command("send q x name=k if-exists=replace set=a")
+	s.command("send q y name=k if-exists=replace set=a")
+	all, members := s.command("peek q state=cancelled"), s.command("peek q state=cancelled set=a")
+	if !strings.Contains(all, "m1") || strings.Contains(members, "m1") {
+		t.Errorf("the queue lists %q, and the set %q", all, members)
+	}
+}
+
 // sharedJob returns a driver whose queue "q" has one job with the key "k", which this many sets count.
 func sharedJob(tb testing.TB, sets int) *driver {
 	d := newDriver(tb, tb.TempDir())

@@ -247,7 +247,7 @@ func (p *page) attempted(number uint64) (m jobstate.Message, failures []*fsmpb.F
 	m, f := p.v.messageState(p.queue.Id, number), p.query.Filter
 	other := m.State != jobstate.Ready && f.GetGroup() != "" && f.GetGroup() != m.Group ||
 		m.Stored && f.GetOpenIn() != 0 && (m.Set != f.GetOpenIn() || m.State >= jobstate.Dead)
-	if other || !m.HasAttempt(f) {
+	if other || !m.HasAttempt(f) || p.hasLeftItsSet(&m) {
 		return m, nil, false
 	}
 	if m.Failed {
@@ -255,6 +255,15 @@ func (p *page) attempted(number uint64) (m jobstate.Message, failures []*fsmpb.F
 	}
 	ok = FailuresMatch(failures, f.GetError(), p.discards) && (!p.onlyFailed || m.AwaitsRetry(failures))
 	return m, failures, ok && p.hasEnteredInTime(&m) && HasErrorPattern(failures, f.GetErrorPattern())
+}
+
+// ReplacementLevel is the first level at which a replacement takes the place of the older job in its sets.
+const ReplacementLevel = 8
+
+// hasLeftItsSet reports whether the filter names a set, which counts the replacement of m instead of m.
+func (p *page) hasLeftItsSet(m *jobstate.Message) bool {
+	return p.query.Filter.GetSet() != "" && m.State == jobstate.Cancelled && m.ReplacedBy != 0 &&
+		p.v.Cluster().GetLevel() >= ReplacementLevel
 }
 
 // LimitsSince reports whether a filter asks when a message has entered its state.

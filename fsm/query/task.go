@@ -89,7 +89,7 @@ func (w *found) add(number uint64) {
 // these conditions need.
 func (p *page) selects(number uint64) bool {
 	f := p.query.Filter
-	if f.Worker != "" || f.Group != "" || f.Error != "" || f.ErrorPattern != "" || f.MinAttempts > 0 || f.OpenIn != 0 || f.WaitName != "" || LimitsSince(f) || p.onlyFailed {
+	if f.Worker != "" || f.Group != "" || f.Set != "" || f.Error != "" || f.ErrorPattern != "" || f.MinAttempts > 0 || f.OpenIn != 0 || f.WaitName != "" || LimitsSince(f) || p.onlyFailed {
 		if _, _, ok := p.attempted(number); !ok {
 			return false
 		}
