@@ -317,6 +317,14 @@ func TestSyncRefusesARenameThatLosesTheEventsOfOthers(t *testing.T) {
 	a.must("POST", "/v1/queues", `{"name":"billing.bill","topics":["shop.settled"]}`)
 	a.must("POST", deploymentsPath, `{"mode":"sync","queues":[{"name":"shop.shipped","app":"shop/go","topic":true}]}`) // another part of the App
 	a.notes(a.deploy("prune", "", paid), "no longer has the topic shop.settled")
+
+	a = newStateAPI(t)
+	a.deploy("sync", "", paid)
+	a.must("POST", "/v1/queues", `{"name":"billing.bill","topics":["shop.paid"]}`)
+	a.must("POST", "/v1/queues", `{"name":"shop.settled","topic":true}`) // by hand, so it has no record
+	a.deploy("work", `,"needs":["shop.settled"]`, settled)
+	a.rejectsWith(a.do("POST", deploymentsPath, declarations("sync", "", settled)), 409, confirmationNeeded, "no longer has shop.paid")
+	a.deploy("sync", `,"remote":["shop.paid"]`, settled) // another program has taken it over
 }
 
 func TestSyncRefusesARenameThatLiftsALimit(t *testing.T) {

@@ -251,7 +251,8 @@ func (p *planner) addLimits(q *Queue, have *LiveQueue) {
 			}
 		}
 		for name, value := range q.record(u.after()) {
-			if !isRecorded || u.fields[strings.TrimPrefix(name, settingTag)] != nil {
+			// Only a sync says that an App has a topic, because it must notice a new one.
+			if name != TopicTag(q.App) && (!isRecorded || u.fields[strings.TrimPrefix(name, settingTag)] != nil) {
 				u.tag(name, value)
 			}
 		}

@@ -121,12 +121,13 @@ func (p *planner) abandonTopic(topic *LiveQueue, app string) {
 		p.addUpdate(u, lastWave, false)
 		return
 	}
-	if added := p.addedTopic(app); added != "" && topic.Tags[TopicTag(app)] != removed && p.Mode != Prune {
+	isRemote := slices.Contains(p.Remote, topic.Name)
+	if added := p.addedTopic(app); added != "" && topic.Tags[TopicTag(app)] != removed && p.Mode != Prune && !isRemote {
 		p.refuse(added, "name", apierror.CodeStrandsJobs, "the code adds the topic %s, and no longer has %s, whose subscribers in "+
 			"other programs (%d) would miss the events. Keep that name, or declare both topics until those programs subscribe to the "+
 			"new one. To leave them without events, run this with prune", added, topic.Name, others)
 	}
-	if !slices.Contains(p.Remote, topic.Name) {
+	if !isRemote {
 		p.note("The code no longer has the topic %s, which still has subscribers in other programs (%d).", topic.Name, others)
 	}
 	u.tag(TopicTag(app), removed)
