@@ -34,7 +34,11 @@ func TestApplyAnExportOfAnApp(t *testing.T) {
 	if must(t, err); q.DeployRecord["fastqueue.ended.shop.paid"] == "" || q.DeployRecord["fastqueue.paused"] == "" {
 		t.Errorf("got the record %v", q.DeployRecord)
 	}
-	a.apply(a.OK("export"), "--dry-run", "")
+	exported := a.OK("export")
+	if !strings.Contains(exported, "fastqueue.ended.shop.paid") {
+		t.Errorf("the export lacks the record: %s", exported)
+	}
+	a.apply(exported, "--dry-run", "")
 
 	a.OK("send", "shop.mail", "null")
 	renamed := strings.ReplaceAll(bare, "shop.mail", "shop.send_mail")

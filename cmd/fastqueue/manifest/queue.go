@@ -108,6 +108,10 @@ func checkPlannedQueue(p *planner, e *entry) {
 func exportQueue(x *exporter, q object) object {
 	exportSubscriptions(q)
 	exportDeathTarget(x, q)
+	if record := q.inner("deploy_record"); len(record) > 0 { // a request writes its entries as tags
+		maps.Copy(record, q.inner("tags"))
+		q["tags"] = record
+	}
 	return q
 }
 
