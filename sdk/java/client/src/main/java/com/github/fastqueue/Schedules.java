@@ -37,7 +37,7 @@ final class Schedules {
       return;
     }
     String other = found.group(1) != null ? found.group(1) : found.group(2);
-    if (!FITS_UTC.matcher(other).lookingAt()) {
+    if (!other.equalsIgnoreCase(zone.getId()) && !FITS_UTC.matcher(other).lookingAt()) {
       throw Errors.invalid(
           "The cron expression names the zone "
               + other
