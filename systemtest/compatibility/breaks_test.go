@@ -42,6 +42,9 @@ var intendedBreaks = []intendedBreak{
 	{changelog: "The image keeps the logins"},
 	{changelog: "are in the package `client/admin`"},
 	{changelog: "The Java jar is a named module"},
+	{changelog: "to its field `deploy_record`"},
+	{changelog: "a range that leaves its field"},
+	{changelog: "beside an explicit time zone UTC"},
 }
 
 func TestSystemQuickBreaksAreInTheChangelog(t *testing.T) {
