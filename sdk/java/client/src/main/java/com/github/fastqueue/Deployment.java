@@ -8,7 +8,6 @@ import com.github.fastqueue.internal.util.Fields;
 import com.github.fastqueue.internal.util.Json;
 import com.github.fastqueue.internal.util.Log;
 import java.time.ZoneId;
-import java.time.ZoneOffset;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.LinkedHashMap;
@@ -47,11 +46,7 @@ public final class Deployment {
     jobTypes.add(queue.name());
   }
 
-  /**
-   * Adds a schedule with the arguments of {@link JobQueue#schedule}.
-   *
-   * @param zone null for the zone that {@code cron} names, or else UTC
-   */
+  /** Adds a schedule with the arguments of {@link JobQueue#schedule}. */
   public <I> void addSchedule(
       JobQueue<I, ?> queue,
       String name,
@@ -60,9 +55,7 @@ public final class Deployment {
       I data,
       Consumer<SendOptions> options) {
     OutgoingMessage message = queue.ref.outgoing(data, options);
-    Schedules.checkZone(cron, zone);
-    ZoneId sent = zone == null ? ZoneOffset.UTC : zone;
-    schedules.put(name, Schedules.declare(name, cron, sent, queue.name(), message));
+    schedules.put(name, Schedules.declare(name, cron, zone, queue.name(), message));
   }
 
   /** Creates the missing queues of the job types, and creates or updates the schedules. */

@@ -34,9 +34,9 @@ public @interface FastQueueSchedule {
    * The time zone. Unlike with {@code @Scheduled}, the default is UTC, because the processes that
    * share a schedule can have different zones.
    *
-   * @return a name such as {@code "Europe/Berlin"}, or "" for the default
+   * @return a name such as {@code "Europe/Berlin"}
    */
-  String zone() default "";
+  String zone() default "UTC";
 
   /**
    * The name of the schedule, which is unique in the cluster. The default is that of the queue.

@@ -214,8 +214,7 @@ final class Listener {
     if (cron.equals("-")) {
       return null;
     }
-    String zoneName = resolve(schedule.zone());
-    ZoneId zone = zoneName.isEmpty() ? null : ZoneId.of(zoneName);
+    ZoneId zone = ZoneId.of(resolve(schedule.zone()));
     Object payload = parsePayload(resolve(schedule.payload()));
     String key = "schedule:" + scheduleName;
     return deployment ->

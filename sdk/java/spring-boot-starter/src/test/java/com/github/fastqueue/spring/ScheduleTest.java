@@ -1,7 +1,6 @@
 package com.github.fastqueue.spring;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.github.fastqueue.FastQueue;
 import com.github.fastqueue.Job;
@@ -29,7 +28,7 @@ class ScheduleTest extends Fixture {
     @FastQueueListener(queue = "${q}")
     @FastQueueSchedule(
         cron = "${cron}",
-        zone = "${zone:}",
+        zone = "${zone:UTC}",
         payload = "${payload:{\"path\":\"a\",\"width\":1}}")
     void run(Image image) {
       images.add(image);
@@ -49,8 +48,6 @@ class ScheduleTest extends Fixture {
         () -> assertThat(first.getBean(Report.class).images).containsExactly(new Image("a", 1)));
 
     set("cron=CRON_TZ=Asia/Tokyo 0 2 * * monday", "zone=UTC");
-    assertThatThrownBy(() -> start(Report.class)).hasStackTraceContaining("Name only one zone");
-    set("zone=");
     start(Report.class);
     assertThat(field("cron")).containsExactly("0 2 * * mon");
     assertThat(field("time_zone")).containsExactly("Asia/Tokyo");
