@@ -54,7 +54,7 @@ func BenchmarkSendsBesideATopic(b *testing.B) {
 	create := func(name string, s *fsmpb.QueueSettings) {
 		c.propose(0, &fsmpb.Command{Op: &fsmpb.Command_CreateQueue{CreateQueue: &fsmpb.CreateQueue{Name: name, Settings: s}}})
 	}
-	create("topic", &fsmpb.QueueSettings{Topic: 1})
+	create("topic", &fsmpb.QueueSettings{Topic: 1, DeduplicationWindowS: 300})
 	for i := range 100 {
 		create(fmt.Sprint("subscriber", i), &fsmpb.QueueSettings{Topics: []string{"topic"}, MaxLength: 1_000_000, VisibilityTimeoutS: 30})
 	}

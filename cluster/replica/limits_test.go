@@ -42,7 +42,8 @@ func TestDetailsOfAQueueDoNotDependOnOtherQueues(t *testing.T) {
 }
 
 func TestWaitsAreLimited(t *testing.T) {
-	all := &waits{bySubject: map[fsm.Subject][]*Wait{}, count: limits.MaxWaits - 1}
+	all := &waits{count: limits.MaxWaits - 1}
+	all.init()
 	last, another := &Wait{Query: &fsmpb.Query{WaitMs: 20_000}}, &Wait{Query: &fsmpb.Query{WaitMs: 20_000}}
 	if held, err := all.add(last, func() {}); !held {
 		t.Fatalf("below the limit: %v", err)
@@ -58,7 +59,8 @@ func TestWaitsAreLimited(t *testing.T) {
 }
 
 func TestWaitsOfOneSubjectEndInAnyOrder(t *testing.T) {
-	all, query := &waits{bySubject: map[fsm.Subject][]*Wait{}}, &fsmpb.Query{WaitMs: 20_000}
+	all, query := &waits{}, &fsmpb.Query{WaitMs: 20_000}
+	all.init()
 	var held []*Wait
 	for range 6 {
 		w := &Wait{Query: query}

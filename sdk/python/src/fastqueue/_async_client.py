@@ -206,7 +206,9 @@ class AsyncQueue[In, Out](QueueCalls[In, Out]):
         """
         return AsyncJobHandle(self, id, False, key, group, ended)
 
-    async def schedule(self, name: str, cron: str, data: In, *, time_zone: str | tzinfo = DEFAULT_ZONE, **options: Unpack[SendOptions]) -> None:
+    async def schedule(
+        self, name: str, cron: str, data: In, *, time_zone: str | tzinfo = DEFAULT_ZONE, **options: Unpack[SendOptions]
+    ) -> None:
         """Creates or updates a schedule, which sends the job at the times of `cron`, such as "15 2 * * *".
 
         `time_zone` is a ZoneInfo, or a name such as "Europe/Berlin". The default is UTC, and not the zone of this machine.
@@ -218,7 +220,9 @@ class AsyncQueue[In, Out](QueueCalls[In, Out]):
         """Deletes a schedule. Returns False if there was none."""
         return await self._api.run_async(self._unschedule(name))
 
-    async def schedule_for(self, id: str, cron: str, data: In, *, time_zone: str | tzinfo = DEFAULT_ZONE, **options: Unpack[SendOptions]) -> None:
+    async def schedule_for(
+        self, id: str, cron: str, data: In, *, time_zone: str | tzinfo = DEFAULT_ZONE, **options: Unpack[SendOptions]
+    ) -> None:
         """Creates or replaces the schedule of one customer. The queue needs `max_schedules`, and the caller the permission send.
 
         `id` has up to 128 bytes, and belongs to this queue. `cron` and `time_zone` are as for `schedule`.
