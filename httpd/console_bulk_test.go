@@ -2,6 +2,7 @@ package httpd
 
 import (
 	"html"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -167,6 +168,10 @@ func TestLossesCountFinishedJobs(t *testing.T) {
 	}
 
 	save := url.Values{"do": {"update-queue"}, "was.max_finished": {"1000000"}, "max_finished": {"10"}, "confirmed": {"yes"}}
+	contested := maps.Clone(save)
+	contested["was.max_attempts"], contested["max_attempts"] = []string{"77"}, []string{"3"}
+	a.browserOfAda("admin").open("/console/queue/settings?name=q", contested.Encode(), 409, "since you opened this form")
+
 	dialog := a.postDialog("/queue/settings?name=q", save)
 	dialog.says("Delete 110 finished jobs?")
 	dialog.confirm().says("Type 110 to confirm.")

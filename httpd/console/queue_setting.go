@@ -194,7 +194,9 @@ func updateQueue(a *action) error {
 		most := a.ask(field{Name: "delete_up_to", Label: "Delete up to", Type: "number", Hint: "Type the number to confirm. Round it up if more messages are about to expire."})
 		body["delete_up_to"], command = integer(cmp.Or(most, "0")), append(command, "--delete-up-to", most)
 	}
-	a.confirmTrim(p.Queue, body)
+	if len(form.conflicts) == 0 || a.in.Has("trims") { // a new question would hide the conflict
+		a.confirmTrim(p.Queue, body)
+	}
 	a.updates(apiPath("queues", p.Queue.Name), p.Queue.SettingsVersion, body, command...)
 	return form.problem()
 }
