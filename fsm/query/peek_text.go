@@ -8,12 +8,13 @@ import (
 	"unicode/utf16"
 )
 
-// innerQuote stands for a quote inside a string. No UTF-8 text contains it.
-const innerQuote = "\xff"
+// These bytes stand for a quote inside a string, and inside a string of JSON that a string holds.
+// No UTF-8 text contains them.
+const innerQuote, deepQuote = "\xff", "\xfe"
 
 // hasText reports whether a body contains a text, as it is stored or with the escapes of JSON
 // decoded. It decodes twice, because a string can hold JSON itself, as the body of a Celery task does.
-// The quotes of the text are either all inside strings or all at their ends, so "size":"24" does not
+// All quotes of the text must have the same depth in the body, so "size":"24" does not
 // find {"size":"24\" monitor"}.
 func hasText(body, text string) bool {
 	if strings.Contains(body, text) {
@@ -25,7 +26,8 @@ func hasText(body, text string) bool {
 			break
 		}
 		decoded = unescape(decoded)
-		if strings.Contains(decoded, text) || strings.Contains(decoded, strings.ReplaceAll(text, `"`, innerQuote)) {
+		hasTextWith := func(quote string) bool { return strings.Contains(decoded, strings.ReplaceAll(text, `"`, quote)) }
+		if strings.Contains(decoded, text) || strings.Contains(text, `"`) && (hasTextWith(innerQuote) || hasTextWith(deepQuote)) {
 			return jsontext.Value(body).IsValid(jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 		}
 	}
@@ -35,7 +37,7 @@ func hasText(body, text string) bool {
 // unescape decodes the escapes of JSON in a text, and leaves everything else as it is. So a search
 // can span several strings, as "name":"Müller" does.
 func unescape(text string) string {
-	const letters, meanings = innerQuote + `"\/bfnrt`, innerQuote + innerQuote + "\\/\b\f\n\r\t"
+	const letters, meanings = innerQuote + `"\/bfnrt`, deepQuote + innerQuote + "\\/\b\f\n\r\t"
 	var out strings.Builder
 	out.Grow(len(text))
 	for {

@@ -16,6 +16,7 @@ func TestTextsAreFoundInEverySpelling(t *testing.T) {
 		{`"say \u0022hi\u0022"`, `say "hi"`, true},
 		{`{"body": "[\"say \\\"hi\\\"\"]"}`, `say "hi"`, true},
 		{`{"size":"24\" monitor"}`, `"size":"24"`, false},
+		{`{"body":"{\"size\":\"24\\\" monitor\"}"}`, `"size":"24"`, false},
 		{`"M\u00f6ller"`, "Müller", false},
 		{`no JSON: M\u00fcller`, "Müller", false},
 		{`\u12 \uzzzz \ud83d\u \`, "x", false},
