@@ -199,6 +199,7 @@ func (g guests) takeOver(newer, older *jobstate.Message) {
 		case g.isCountedBy(newer, id):
 			g.countOnce(id)
 		default:
+			g.tidy(newer)
 			g.add(newer, id)
 		}
 	}

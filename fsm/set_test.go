@@ -96,17 +96,20 @@ func TestProducersCannotAddTooManySetsToAJob(t *testing.T) {
 }
 
 func TestSetsThatAreOverLeaveRoomInTheListOfAJob(t *testing.T) {
-	s := newScenario(t)
-	s.fsm.state.budget.setsOfJob = 20
-	s.run("create-queue q\nsend q x name=k\n----")
-	for i := range 50 {
-		s.command("create-set a q")
-		if got := s.command("send q x name=k if-exists=ignore set=a") + s.command("set a"); !strings.Contains(got, "total=1") {
-			t.Fatalf("set %d gets %q", i, got)
+	for _, how := range []string{"ignore", "replace"} {
+		s := newScenario(t)
+		s.fsm.state.budget.setsOfJob = 20
+		s.run("create-queue q\nsend q x name=k if-exists=" + how + "\n----")
+		for i := range 50 {
+			set := fmt.Sprint("s", i)
+			s.command("create-set " + set + " q")
+			if got := s.command("send q x name=k if-exists="+how+" set="+set) + s.command("set "+set); !strings.Contains(got, "total=1") {
+				t.Fatalf("%s: set %d gets %q", how, i, got)
+			}
+			s.command(fmt.Sprint("delete-set s", i-1))
 		}
-		s.command("delete-set a")
+		checkState(t, s.fsm)
 	}
-	checkState(t, s.fsm)
 }
 
 func TestAFilterByASetOmitsReplacedJobs(t *testing.T) {
