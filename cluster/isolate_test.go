@@ -4,11 +4,13 @@ import (
 	"context"
 	"testing"
 	"time"
+
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
 // A paused leader may not know that another leader was elected and acknowledged a send. It must not
-// return an empty receive. The test uses a long leader lease, so that the old leader does not step
-// down.
+// return an empty receive, or answer a read. The test uses a long leader lease, so that the old leader
+// does not step down.
 func TestFormerLeaderDoesNotReturnEmptyReceive(t *testing.T) {
 	t.Parallel()
 	virtual(t, "wal", 3, func(c *Config) {
@@ -35,11 +37,17 @@ func TestFormerLeaderDoesNotReturnEmptyReceive(t *testing.T) {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()
 		result, err := c.nodes[0].Receive(ctx, receiveCommand("q", 1), 0)
+		ctx, cancel = context.WithTimeout(context.Background(), time.Second)
+		defer cancel()
+		read, readErr := c.nodes[0].Read(ctx, &fsmpb.Query{Principal: admin, Op: &fsmpb.Query_GetQueue{GetQueue: &fsmpb.GetQueue{Name: "q"}}})
 		if c.nodes[0].replica.Load().Leadership() != old {
 			t.Fatal("the old leader has noticed before it was asked")
 		}
 		if err == nil {
 			t.Errorf("the deposed leader answers %v", result)
+		}
+		if read != nil {
+			t.Errorf("the deposed leader answers a read with %v, %v", read, readErr)
 		}
 	})
 }
