@@ -50,6 +50,10 @@ func TestFlagsOfAllQueueSettings(t *testing.T) {
 			t.Fatal(err)
 		}
 		want.Created, want.Modified, want.SQSAttributes = got.Created, got.Modified, got.SQSAttributes
+		if got.Version == want.Version {
+			t.Errorf("the new settings have the version %q", got.Version)
+		}
+		want.Version = got.Version
 		if shown, wanted := jsonOf(t, got), jsonOf(t, want); shown != wanted {
 			t.Errorf("the queue has\n%s, want\n%s", shown, wanted)
 		}
@@ -121,7 +125,8 @@ func TestSchedulesOnTheCommandLine(t *testing.T) {
 	want := client.Schedule{Name: "nightly", CreatedBy: "admin", Created: list.Schedules[0].Created, ScheduleSettings: client.ScheduleSettings{
 		Cron: "15 2 * * *", TimeZone: "Asia/Tokyo", Queue: "q", Paused: true, Message: client.Message{Body: "[]", Key: "k", Priority: 2, Delay: -1},
 	}}
-	if got := list.Schedules[0]; jsonOf(t, got) != jsonOf(t, want) {
+	want.Version = list.Schedules[0].Version
+	if got := list.Schedules[0]; got.Version == "" || jsonOf(t, got) != jsonOf(t, want) {
 		t.Errorf("the schedule is %+v, want %+v", got, want)
 	}
 	s.OK("schedule", "resume", "nightly")
