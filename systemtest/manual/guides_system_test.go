@@ -69,6 +69,7 @@ func leftovers(r *harness.Reader) (lines []string) {
 		q.Bytes, q.FinishedBytes = 0, 0 // the languages encode their payloads differently
 		// These tags name the language, and Spring's queues have them only in an application with a name.
 		maps.DeleteFunc(q.Tags, func(name, _ string) bool { return strings.HasPrefix(name, "fastqueue.") })
+		q.DeployRecord, q.Version = nil, "" // they depend on those tags
 		lines = append(lines, fmt.Sprintf("%+v", q))
 		for _, state := range []client.State{"any", "finished"} {
 			for m, err := range r.Client.Peek(ctx, q.Name, client.Filter{State: state}) {
