@@ -167,7 +167,7 @@ func (m *model) auditAction(c *fsmpb.Command) (action, target string) {
 	case *fsmpb.Command_CreateApiKey:
 		return "create_api_key", op.CreateApiKey.Name
 	case *fsmpb.Command_UpdateApiKey:
-		if proto.Equal(op.UpdateApiKey, &fsmpb.UpdateAPIKey{Id: op.UpdateApiKey.Id, NoSqs: true}) {
+		if proto.Equal(op.UpdateApiKey, &fsmpb.UpdateAPIKey{Id: op.UpdateApiKey.Id, NoSqs: true, IfVersion: op.UpdateApiKey.IfVersion}) {
 			return "revoke_sqs_credential", nameOf(op.UpdateApiKey.Id)
 		}
 		return "update_api_key", nameOf(op.UpdateApiKey.Id)

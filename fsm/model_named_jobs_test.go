@@ -53,7 +53,10 @@ func (m *model) keptJob(q *modelQueue, r *fsmpb.Receipt) *modelMessage {
 	if !r.Ended || r.Key == "" && !isID {
 		return nil
 	}
-	id, _ := m.withoutKey(q, r)
+	id := r
+	if r.Key != "" {
+		id, _ = m.withoutKey(q, r)
+	}
 	if x := q.job(id.GetNumber()); x != nil && x.isFinished() {
 		return x
 	}
