@@ -70,8 +70,10 @@ func (m *model) giveKey(q *modelQueue, x *modelMessage, n *fsmpb.NewMessage, old
 	}
 	if older != nil && older.place != "dead" {
 		m.note("a claim replaces a job", true)
+		// Like a send, a job that takes the place of a ready one in another group joins its own group anew.
+		joinsAnew := n.IfExists == fsmpb.IfExists_UPDATE && older.place == "ready" && older.group != x.group
 		wait = m.replace(q, older, x, n.IfExists, wait)
-		x.joined = true // it has not left its group in the meantime
+		x.joined = !joinsAnew
 	}
 	if m.findsKeyInUse(q, x, n) {
 		x.dueMS, x.output, wait = m.now+wait, m.whyKeyIsInUse(q, q.keyOf(n)), 60_000
