@@ -76,7 +76,7 @@ func (s *state) memberChanges(m *jobstate.Message, c *change) {
 	switch {
 	case c.ends():
 		g.removeAll(m)
-	case c.dies() && c.moves(): // in a dead-letter queue, it is no member
+	case c.dies() && c.moves(): // a job in a dead-letter queue is no member of its sets
 		g.removeAll(m)
 		m.Set, m.GuestOf = 0, ""
 	case c.moves():

@@ -12,12 +12,12 @@ import (
 // AuditRecord says who changed the cluster, or tried to.
 type AuditRecord struct {
 	ID          string    `json:"id"`
-	Time        time.Time `json:"time"`                        // of the first request
+	Time        time.Time `json:"time"`                        // Time is when the first request came.
 	By          string    `json:"by"`                          // name of the user or API key; empty: the cluster itself, or the local secret of a node
 	APIKeyID    string    `json:"api_key_id,omitempty"`        // empty: a user
 	Action      string    `json:"action"`                      // such as purge
 	Target      string    `json:"target"`                      // such as the name of a queue
-	TargetKeyID string    `json:"target_api_key_id,omitempty"` // of the API key that was created, changed or revoked
+	TargetKeyID string    `json:"target_api_key_id,omitempty"` // TargetKeyID names the API key that was created, changed or revoked.
 	Changes     []string  `json:"changes,omitempty"`           // such as "max_length=100" or "revoked=admin"
 	MessageIDs  []string  `json:"message_ids,omitempty"`       // the first 100 that were changed by their IDs
 	Messages    int64     `json:"messages,omitzero"`           // that were deleted or returned

@@ -17,7 +17,7 @@ type User struct {
 	Username string    `json:"username"`
 	Can      []string  `json:"can"` // rights, such as "manage orders-*"
 	Created  time.Time `json:"created,omitzero"`
-	Version  string    `json:"version,omitzero"` // for UserUpdate.IfVersion
+	Version  string    `json:"version,omitzero"` // Pass it to UserUpdate.IfVersion.
 }
 
 // Caller is the user, the API key or the subject of a token whose credential a client has.

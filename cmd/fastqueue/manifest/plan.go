@@ -104,7 +104,7 @@ type planner struct {
 	plan     Plan
 	problems Problems
 	token    string // of the caller
-	level    uint32 // of the cluster
+	level    uint32 // the cluster's feature level
 	kind     *kind  // that is compared now
 
 	reviewer    bool             // see isReviewer

@@ -85,7 +85,7 @@ type Extras struct {
 
 // GuestList refers to the records under store.GuestList. The zero value is an empty list.
 type GuestList struct {
-	Number uint64 // of the first job that has had the list
+	Number uint64 // the number of the first job that had the list
 	Length uint64 // including the sets that have ended or were deleted
 }
 
